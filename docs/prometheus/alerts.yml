@@ -1,6 +1,7 @@
 # Alert rules for Stead. Severity page: requests fail, or will after one more failure. Severity ticket: act this week.
 # Alerts name the process: by the label id, or by the label instance, in which GET /v1/targets has the id.
 # If one Prometheus has several clusters, give their scrape jobs a label "cluster": the rules keep them apart by it.
+# In a cluster with several services, an alert about one of them has the label "service".
 groups:
   - name: stead-control
     rules:
@@ -66,7 +67,7 @@ groups:
   - name: stead-ring
     rules:
       - alert: SteadSlotsRecovering
-        expr: max by (cluster) (stead_ring_slots_recovering) > 0
+        expr: max by (cluster, service) (stead_ring_slots_recovering) > 0
         for: 30s
         labels: {severity: page}
         annotations:
@@ -79,79 +80,79 @@ groups:
           summary: Member {{ $labels.instance }} cannot save snapshots.
           description: Check the disk of its --snapshot-dir.
       - alert: SteadSlotsUnassigned
-        expr: max by (cluster) (stead_ring_slots_unassigned) > 0 and max by (cluster) (stead_ring_version) > 1
+        expr: max by (cluster, service) (stead_ring_slots_unassigned) > 0 and max by (cluster, service) (stead_ring_version) > 1
         for: 30s
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} slots have no node."
           description: Requests for their keys get 503 slot_unassigned.
       - alert: SteadSlotsOneCopy
-        expr: max by (cluster) (stead_slots_degraded{copies="1"}) > 0
+        expr: max by (cluster, service) (stead_slots_degraded{copies="1"}) > 0
         for: 2m
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} slots have only one copy left."
           description: >-
-            If its node fails, too, requests for their keys fail. `stead slots` says when other nodes copy the slots. {{ with printf "max by (id) (stead_problem{role='node',kind='down',cluster='%s'})" $labels.cluster | query | sortByLabel "id" }}Nodes that are down:{{ range . }} {{ .Labels.id }}{{ end }}.{{ end }}
+            If its node fails, too, requests for their keys fail. `stead slots` says when other nodes copy the slots. {{ with printf "max by (id) (stead_problem{role='node',kind='down',cluster='%s',service='%s'})" $labels.cluster $labels.service | query | sortByLabel "id" }}Nodes that are down:{{ range . }} {{ .Labels.id }}{{ end }}.{{ end }}
       - alert: SteadSlotsDegraded
-        expr: max by (cluster) (stead_slots_degraded) > 0
+        expr: max by (cluster, service) (stead_slots_degraded) > 0
         for: 15m
         labels: {severity: ticket}
         annotations:
           summary: Slots have had fewer copies than they should for 15 minutes.
           description: >-
-            Other nodes should have copied them by now. `stead slots` says what prevents that. {{ with printf "max by (id) (stead_problem{role='node',kind='down',cluster='%s'})" $labels.cluster | query | sortByLabel "id" }}Nodes that are down:{{ range . }} {{ .Labels.id }}{{ end }}.{{ end }}
+            Other nodes should have copied them by now. `stead slots` says what prevents that. {{ with printf "max by (id) (stead_problem{role='node',kind='down',cluster='%s',service='%s'})" $labels.cluster $labels.service | query | sortByLabel "id" }}Nodes that are down:{{ range . }} {{ .Labels.id }}{{ end }}.{{ end }}
       - alert: SteadEvictionsHeld
-        expr: max by (cluster) (stead_ring_changes_held) > 0
+        expr: max by (cluster, service) (stead_ring_changes_held) > 0
         labels: {severity: page}
         annotations:
           summary: Many nodes vanished at once; the eviction governor keeps their slots assigned to them.
           description: >-
-            Bring the nodes back, or run `stead nodes drain` for those that are lost. {{ with printf "max by (id) (stead_problem{role='node',kind='down',cluster='%s'})" $labels.cluster | query | sortByLabel "id" }}Nodes that are down:{{ range . }} {{ .Labels.id }}{{ end }}.{{ end }}
+            Bring the nodes back, or run `stead nodes drain` for those that are lost. {{ with printf "max by (id) (stead_problem{role='node',kind='down',cluster='%s',service='%s'})" $labels.cluster $labels.service | query | sortByLabel "id" }}Nodes that are down:{{ range . }} {{ .Labels.id }}{{ end }}.{{ end }}
       - alert: SteadChangesWait
-        expr: min by (cluster) (stead_ring_changes_pending) > 0
+        expr: min by (cluster, service) (stead_ring_changes_pending) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: A change of the ring has been waiting for five minutes.
           description: See `stead ring history`.
       - alert: SteadNodeDown
-        expr: max by (cluster, id) (stead_problem{role="node", kind="down"}) unless max by (cluster, id) (stead_problem{role="node", kind="unhealthy"})
+        expr: max by (cluster, service, id) (stead_problem{role="node", kind="down"}) unless max by (cluster, service, id) (stead_problem{role="node", kind="unhealthy"})
         for: 30s
         labels: {severity: page}
         annotations:
           summary: Node {{ $labels.id }} is down.
           description: Its process has ended, hangs, or is cut off. Start it again, or remove it. With state managed, followers in sync serve its slots.
       - alert: SteadNodeUnhealthy
-        expr: max by (cluster, id) (stead_problem{role="node", kind="unhealthy"})
+        expr: max by (cluster, service, id) (stead_problem{role="node", kind="unhealthy"})
         for: 30s
         labels: {severity: page}
         annotations:
           summary: Node {{ $labels.id }} runs, but cannot serve.
           description: The service behind its sidecar fails its health check, or its disk hangs. `stead doctor` has the node's own words.
       - alert: SteadCutOff
-        expr: max by (cluster, role, id) (stead_problem{kind="cut_off"})
+        expr: max by (cluster, service, role, id) (stead_problem{kind="cut_off"})
         for: 1m
         labels: {severity: page}
         annotations:
           summary: The {{ $labels.role }} {{ $labels.id }} runs, but is cut off from most of the others.
           description: Others have taken over if they can. Check the firewall and the routes of its machine. `stead doctor` says who cannot connect.
       - alert: SteadLinkBroken
-        expr: max by (cluster, id) (stead_problem{role="node", kind="broken_link"})
+        expr: max by (cluster, service, id) (stead_problem{role="node", kind="broken_link"})
         for: 30s
         labels: {severity: page}
         annotations:
           summary: A node or proxy cannot connect to node {{ $labels.id }}.
           description: This does not heal by itself. Slots lack a copy, or requests fail. `stead doctor` names both ends.
       - alert: SteadSlotsStranded
-        expr: max by (cluster, node) (stead_slots_stranded) > 0
+        expr: max by (cluster, service, node) (stead_slots_stranded) > 0
         for: 30s
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} slots are not served, because they wait for {{ $labels.node }}."
           description: No other node has their state. Requests for their keys get 503 until the node is back with its data.
       - alert: SteadRingSkewed
-        expr: max by (cluster) (stead_ring_skew_ratio) > 2
+        expr: max by (cluster, service) (stead_ring_skew_ratio) > 2
         for: 30m
         labels: {severity: ticket}
         annotations:
@@ -168,14 +169,14 @@ groups:
           summary: Proxy {{ $labels.id }} is down.
           description: It was not stopped as intended. Start it again. The alert ends after 10 minutes, when the cluster forgets the proxy.
       - alert: SteadProxyBehind
-        expr: max by (cluster, id) (stead_problem{role="proxy", kind="behind"})
+        expr: max by (cluster, service, id) (stead_problem{role="proxy", kind="behind"})
         for: 30s
         labels: {severity: page}
         annotations:
           summary: Proxy {{ $labels.id }} uses an old ring.
           description: Check that it can reach the control members.
       - alert: SteadProxyRefusesRing
-        expr: max by (cluster, id) (stead_problem{role="proxy", kind="refuses_ring"})
+        expr: max by (cluster, service, id) (stead_problem{role="proxy", kind="refuses_ring"})
         labels: {severity: page}
         annotations:
           summary: Proxy {{ $labels.id }} refuses the cluster's ring.
@@ -196,14 +197,14 @@ groups:
           summary: No proxy has the floating address {{ $labels.address }}.
           description: Clients that use it get no response. `stead doctor` says why, if the proxies know.
       - alert: SteadProxyErrors
-        expr: sum by (cluster) (rate(stead_proxy_requests_total{code="5xx"}[5m])) / sum by (cluster) (rate(stead_proxy_requests_total[5m])) > 0.01
+        expr: sum by (cluster, service) (rate(stead_proxy_requests_total{code="5xx"}[5m])) / sum by (cluster, service) (rate(stead_proxy_requests_total[5m])) > 0.01
         for: 5m
         labels: {severity: page}
         annotations:
           summary: More than one request in a hundred fails.
           description: The dashboard's row Requests shows the problem codes.
       - alert: SteadSlow
-        expr: max by (cluster, role, id) (stead_traffic_slow) == 1
+        expr: max by (cluster, service, role, id) (stead_traffic_slow) == 1
         for: 2m
         labels: {severity: ticket}
         annotations:
@@ -236,7 +237,7 @@ groups:
           summary: Node {{ $labels.instance }} has found damaged files within the last day.
           description: "`stead doctor` names them, and the slots that are not whole yet. Replace the disk if that happens again."
       - alert: SteadWebhookBehind
-        expr: max by (cluster, webhook) (stead_webhook_lag_seconds) > 300
+        expr: max by (cluster, service, webhook) (stead_webhook_lag_seconds) > 300
         labels: {severity: ticket}
         annotations:
           summary: Webhook {{ $labels.webhook }} does not accept events.
@@ -248,21 +249,21 @@ groups:
           summary: The certificate of {{ $labels.instance }} expires within a week.
           description: It is not renewed on schedule. Replace its files; the running process reads them again.
       - alert: SteadDomainNotRenewed
-        expr: max by (cluster, host) (last_over_time(stead_domain_unrenewed_expires_timestamp_seconds[2m]))
+        expr: max by (cluster, service, host) (last_over_time(stead_domain_unrenewed_expires_timestamp_seconds[2m]))
         for: 1h
         labels: {severity: ticket}
         annotations:
           summary: The certificate of {{ $labels.host }} is not renewed.
           description: stead domains says why, and when it expires.
       - alert: SteadDomainsFail
-        expr: max by (cluster) (last_over_time(stead_domains{state="failed"}[2m])) > 0
+        expr: max by (cluster, service) (last_over_time(stead_domains{state="failed"}[2m])) > 0
         for: 15m
         labels: {severity: ticket}
         annotations:
           summary: Hosts get no certificate, or a proxy cannot serve theirs.
           description: stead domains says which, and why.
       - alert: SteadRolloutStopped
-        expr: max by (cluster) (stead_rollouts_stopped) > 0
+        expr: max by (cluster, service) (stead_rollouts_stopped) > 0
         for: 1m
         labels: {severity: ticket}
         annotations:
@@ -276,27 +277,27 @@ groups:
           summary: The control plane does not accept the beats of node {{ $labels.instance }}.
           description: The node is down after its ttl.
       - alert: SteadAlarmsLate
-        expr: sum by (cluster) (stead_node_alarms_late) > 0
+        expr: sum by (cluster, service) (stead_node_alarms_late) > 0
         for: 10m
         labels: {severity: ticket}
         annotations:
           summary: For 10 minutes, {{ $value }} keys have not got their alarms in time.
           description: The service hangs or is too slow, for one key or for all. `stead alarms` lists them.
       - alert: SteadAlarmsDead
-        expr: sum by (cluster) (stead_node_alarms_dead) > 0
+        expr: sum by (cluster, service) (stead_node_alarms_dead) > 0
         labels: {severity: ticket}
         annotations:
           summary: The service has failed all attempts of {{ $value }} alarms.
           description: "`stead alarms` has the errors. After the repair, run `stead alarms replay --all`."
       - alert: SteadKeysSuspended
-        expr: max by (cluster) (stead_keys_suspended) > 0
+        expr: max by (cluster, service) (stead_keys_suspended) > 0
         for: 30s
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} keys are suspended, because the service has died or frozen during their requests."
           description: "`stead keys suspended` names them. After the repair, run `stead keys resume KEY`."
       - alert: SteadFilesNotReplicated
-        expr: sum by (cluster, instance, kind) (stead_sidecar_unreplicated_files{kind!="healed"}) > 0
+        expr: sum by (cluster, service, instance, kind) (stead_sidecar_unreplicated_files{kind!="healed"}) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -316,33 +317,33 @@ groups:
           summary: "{{ $labels.instance }} has writes that no audit has covered for {{ $value | humanizeDuration }}."
           description: "`stead slots check` audits at once, and says what is in the way."
       - alert: SteadArchiveLags
-        expr: max by (cluster) (stead_archive_lag_seconds) > 300 or max by (cluster) (stead_archive_nodes_failing) > 0
+        expr: max by (cluster, service) (stead_archive_lag_seconds) > 300 or max by (cluster, service) (stead_archive_nodes_failing) > 0
         for: 10m
         labels: {severity: page}
         annotations:
           summary: Changes do not reach the archive.
           description: The nodes keep them up to --archive-hold; then the archive gets a gap. `stead archive status` names the nodes and the cause.
       - alert: SteadArchiveGap
-        expr: max by (cluster) (stead_archive_gaps) > min_over_time(max by (cluster) (stead_archive_gaps)[1h:1m])
+        expr: max by (cluster, service) (stead_archive_gaps) > min_over_time(max by (cluster, service) (stead_archive_gaps)[1h:1m])
         labels: {severity: ticket}
         annotations:
           summary: The archive has got a gap.
           description: Some keys cannot return to some moments. `stead archive status` has the times and the reason.
       - alert: SteadArchiveDrillFailed
-        expr: max by (cluster) (stead_archive_drill_keys_different) > 0
+        expr: max by (cluster, service) (stead_archive_drill_keys_different) > 0
         labels: {severity: ticket}
         annotations:
           summary: "In a drill, {{ $value }} keys differed from the archive."
           description: The nodes upload their slots again. Then run `stead archive drill`.
       - alert: SteadArchiveDegraded
-        expr: max by (cluster) (stead_archive_findings) > 0
+        expr: max by (cluster, service) (stead_archive_findings) > 0
         for: 30m
         labels: {severity: ticket}
         annotations:
           summary: "For 30 minutes, the archive has had {{ $value }} problems."
           description: "`stead archive status` says what to do."
       - alert: SteadNotScraped
-        expr: up == 0 and on (cluster, job, instance, stead_role) last_over_time(stead_build_info[1d])
+        expr: up == 0 and on (cluster, service, job, instance, stead_role) last_over_time(stead_build_info[1d])
         for: 15m
         labels: {severity: ticket}
         annotations:

@@ -309,6 +309,26 @@ tests:
         eval_time: 1h
         exp_samples: [{labels: '{alertname="SteadChangesWait", cluster="a", severity="ticket"}', value: 1}]
 
+  - name: SteadNodeDown when two services have a node with the same id
+    interval: 1m
+    input_series:
+      - {series: 'stead_problem{cluster="a",service="shop",role="node",id="n1",kind="down",instance="c1"}', values: '1x9'}
+      - {series: 'stead_problem{cluster="a",service="notes",role="node",id="n1",kind="unhealthy",instance="c1"}', values: '1x9'}
+    promql_expr_test:
+      - expr: count without (alertstate) (ALERTS{alertname="SteadNodeDown", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{alertname="SteadNodeDown", cluster="a", service="shop", id="n1", severity="page"}', value: 1}]
+
+  - name: SteadProxyErrors when a small service fails beside a busy one
+    interval: 1m
+    input_series:
+      - {series: 'stead_proxy_requests_total{cluster="a",service="shop",code="2xx",instance="p1"}', values: '0+100000x19'}
+      - {series: 'stead_proxy_requests_total{cluster="a",service="notes",code="5xx",instance="p1"}', values: '0+10x19'}
+    promql_expr_test:
+      - expr: count without (alertstate) (ALERTS{alertname="SteadProxyErrors", alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: '{alertname="SteadProxyErrors", cluster="a", service="notes", severity="page"}', value: 1}]
+
   - name: SteadNodeDown when one node is down, and another one unhealthy
     interval: 1m
     input_series:

@@ -188,8 +188,9 @@ func checkExpression(t *testing.T, exported map[string]metric, where, expression
 	}
 }
 
-// targetLabels are added by Prometheus: by itself, by its configuration, or from GET /v1/targets.
-var targetLabels = []string{"instance", "job", "cluster", "stead_role"}
+// targetLabels are added by Prometheus: by itself, by its configuration, or from GET /v1/targets. Members and proxies add "service"
+// themselves, if there are several.
+var targetLabels = []string{"instance", "job", "cluster", "stead_role", "service"}
 
 // checkLabel checks that a metric of the expression has the label.
 func checkLabel(t *testing.T, exported map[string]metric, where, expression, label string) {
