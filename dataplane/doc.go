@@ -10,7 +10,8 @@
 //	<-proxy.Done()
 //	return proxy.Err()
 //
-// A proxy finds the sharding key of each request, and forwards the request to the node that holds the key's slot.
+// A proxy finds the service and the sharding key of each request, and forwards the request to the node that holds the key's slot. Each
+// service has its own ring, hosts, connections, circuit breakers and metrics. A request whose service the proxy cannot know gets 503.
 //
 // The package composes its subpackages and owns the path of a request: admit it, route it, send it with retries, and relay the
 // response. It never decides which node owns a slot: the failures that it sees only decide how soon a request fails. Only

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/http/wire"
+	"github.com/stead-io/stead/internal/shardkey"
 )
 
 // Values of StickyCookie.SameSite.
@@ -48,11 +49,9 @@ func newStickyCookie() StickyCookie {
 	return StickyCookie{Name: api.KeyCookie, SameSite: SameSiteLax, Secure: SecureAuto}
 }
 
-// of returns the cookie of an added service, or c for an empty name. Services on one host would otherwise share their clients' keys.
+// of returns the cookie of an added service, or c for an empty name.
 func (c StickyCookie) of(added string) StickyCookie {
-	if added != "" {
-		c.Name += "-" + added
-	}
+	c.Name = shardkey.StickyCookie(c.Name, api.Settings{Service: added, Added: added != ""})
 	return c
 }
 

@@ -22,6 +22,7 @@ func Explain(view *ring.View, request *wire.Request, body []byte, cookie string)
 
 // WithHostKey is Explain for a request whose host is listed for a key, which is percent-encoded. "": it is not.
 func WithHostKey(view *ring.View, request *wire.Request, body []byte, cookie, hostKey string) (found api.Explanation, err error) {
+	cookie = shardkey.StickyCookie(cookie, view.Settings)
 	rules, problem := view.Settings.KeyRules()
 	if problem != nil {
 		return found, fmt.Errorf("cannot read the cluster's key rules: %w", problem)

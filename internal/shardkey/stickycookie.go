@@ -7,6 +7,15 @@ import (
 	"github.com/stead-io/stead/internal/http/wire"
 )
 
+// StickyCookie returns the name of a service's sticky cookie, from the name that the proxies are configured with. An added service has its
+// own, because services on one host would otherwise learn and replace the keys of each other's clients.
+func StickyCookie(configured string, service api.Settings) string {
+	if service.Added {
+		return configured + "-" + service.Service
+	}
+	return configured
+}
+
 // StickyKey returns the key in the cookie that proxies set for clients without a key (no-key=sticky). It returns nil if
 // there is none that can be used: the client then needs another cookie. A rule for a cookie would refuse the request
 // instead, but a client cannot repair this cookie, and only proxies read it.

@@ -93,9 +93,9 @@ func (f *proxyFlags) add(command *cobra.Command) {
 	flags.StringVar(&config.Listen, "listen", config.Listen, "`address` for clients")
 	flags.StringVar(&config.Advertise, "advertise", config.Advertise, "`address` under which clients reach the proxy, if it is not --listen")
 	flags.StringVar(&config.AdminListen, "admin-listen", config.AdminListen, "`address` of the admin port: health, metrics, ring and configuration")
-	flags.StringVar(&config.DataDir, "data-dir", config.DataDir, "`directory` for the last ring, with which the proxy can start without the control plane")
+	flags.StringVar(&config.DataDir, "data-dir", config.DataDir, "`directory` for the last rings and routes, with which the proxy can start without the control plane")
 	cli.AddControlFlag(flags, &config.Control)
-	flags.StringSliceVar(&config.KeyRules, "keys", nil, "key `rules` that the cluster must have; with others the proxy exits")
+	flags.StringSliceVar(&config.KeyRules, "keys", nil, "key `rules` that the first service must have; with others the proxy exits, unless it has more services")
 	cli.NameSetting(flags, "keys", "key")
 	cli.AddAlias(flags, "keys", "key") // stored files of settings have it
 	flags.BoolVar(&f.insecureClients, "insecure-clients", false, "listen for clients, but not on the admin port, on other addresses than loopback without TLS")

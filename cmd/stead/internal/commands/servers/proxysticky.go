@@ -10,7 +10,7 @@ import (
 // addStickyFlags adds the flags for the cookie that a proxy sets in clusters with no-key=sticky.
 func addStickyFlags(command *cobra.Command, cookie *dataplane.StickyCookie) {
 	flags := command.Flags()
-	flags.StringVar(&cookie.Name, "sticky-cookie", cookie.Name, "`name` of the cookie for clients without a key, with no-key=sticky; all proxies need the same")
+	flags.StringVar(&cookie.Name, "sticky-cookie", cookie.Name, "`name` of the cookie for clients without a key, with no-key=sticky; an added service appends -SERVICE; all proxies need the same")
 	flags.StringVar(&cookie.SameSite, "sticky-samesite", cookie.SameSite, "SameSite of the sticky cookie: lax, strict or none")
 	cli.CompleteWords(command, "sticky-samesite", dataplane.SameSiteLax, dataplane.SameSiteStrict, dataplane.SameSiteNone)
 	flags.StringVar(&cookie.Secure, "sticky-secure", cookie.Secure, "Secure of the sticky cookie: always, never or auto, which is if the client uses TLS")
