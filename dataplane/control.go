@@ -28,6 +28,22 @@ type memberClient struct{ *client.Client }
 
 // ForAdded implements control.
 func (c memberClient) ForAdded(added api.Service, logger *slog.Logger) (control, error) {
-	other, err := c.FollowService(added, logger)
+	other, err := c.FollowService(added, slog.New(withoutWarnings{logger.Handler()}))
 	return memberClient{other}, err
+}
+
+// withoutWarnings logs warnings as information. The client of the first service warns of members that fail, and that of an added one also
+// fails when an operator removes its service.
+type withoutWarnings struct{ slog.Handler }
+
+func (h withoutWarnings) Handle(ctx context.Context, record slog.Record) error {
+	record.Level = min(record.Level, slog.LevelInfo)
+	if !h.Enabled(ctx, record.Level) {
+		return nil
+	}
+	return h.Handler.Handle(ctx, record)
+}
+
+func (h withoutWarnings) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return withoutWarnings{h.Handler.WithAttrs(attrs)}
 }
