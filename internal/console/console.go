@@ -18,7 +18,7 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// Path is the path at which servers serve the pages. The pages expect the control API at ../v1/.
+// Path is the path at which servers serve the pages. The pages expect the control API at ../v1/ and ../services/.
 const Path = "/ui/"
 
 //go:embed ui

@@ -13,7 +13,7 @@ func runScript(t *testing.T, script string, args ...string) string {
 	if err != nil {
 		t.Skip("Node.js is not installed")
 	}
-	const page = `data:text/javascript,globalThis.document = { baseURI: 'http://127.0.0.1/ui/' }` // lib/api.js reads it when it is imported
+	const page = `data:text/javascript,globalThis.document = { baseURI: 'http://127.0.0.1/ui/' }; globalThis.location = {}` // for lib/api.js
 	command := exec.CommandContext(t.Context(), node, append([]string{"--import", page, "--input-type=module", "--eval", script}, args...)...)
 	command.Env = append(command.Environ(), "TZ=Europe/Berlin", "NODE_NO_WARNINGS=1")
 	output, err := command.CombinedOutput()

@@ -4,6 +4,7 @@ import { get, Problem } from './lib/api.js'
 import { withoutControls } from './lib/escapes.js'
 import { decode } from './lib/format.js'
 import { Live } from './lib/live.js'
+import { chosenService, serviceAddress, severalServices } from './lib/services.js'
 import { h, render } from './lib/view.js'
 import { dismiss } from './parts/dialog.js'
 import { frame, listenForKeys } from './parts/frame.js'
@@ -23,6 +24,7 @@ import { proxies } from './pages/proxies.js'
 import { proxy } from './pages/proxy.js'
 import { releases } from './pages/releases.js'
 import { ring } from './pages/ring.js'
+import { services } from './pages/services.js'
 import { traffic } from './pages/traffic.js'
 
 /**
@@ -54,6 +56,8 @@ export class App {
   /** @type {ReturnType<typeof setTimeout> | undefined} runs until the page reads its data again */
   #next
   #drawing = false
+  /** Whether the page is the list of services, and so belongs to none of them. */
+  listsServices = false
 
   constructor() {
     this.live = new Live(() => this.#changed())
@@ -74,7 +78,7 @@ export class App {
     this.#drawing = true
     queueMicrotask(() => {
       this.#drawing = false
-      document.title = withoutControls(`${this.page.title} – Stead`)
+      document.title = withoutControls([this.page.title, chosenService(), 'Stead'].filter(Boolean).join(' – '))
       render(document.body, frame(this))
     })
   }
@@ -118,6 +122,7 @@ export class App {
 
   #changed() {
     if (!this.caller) this.#identify()
+    if (this.listsServices !== this.#settleService()) this.#replacePage()
     this.update()
     this.#refreshLater()
   }
@@ -130,8 +135,19 @@ export class App {
     }, this.#refreshed + refreshInterval - Date.now())
   }
 
+  /** Reports whether the address is that of the list of services. If it is another one without a service, it gets the first one's name. */
+  #settleService() {
+    const [first] = severalServices(this.live)
+    if (!first || chosenService()) return false
+    if (pageAddress() === '') return true
+    window.history.replaceState(null, '', serviceAddress(first, location.hash))
+    return false
+  }
+
   #open() {
-    const [path, query] = location.hash.replace(/^#?\/?/, '').split('?')
+    this.listsServices = this.#settleService()
+    if (this.listsServices) return services(this, '', new URLSearchParams())
+    const [path, query] = pageAddress().split('?')
     const [first, ...rest] = path.split('/')
     const name = decode(rest.join('/'))
     const open = pages[name ? `${first}/` : first] ?? lost
@@ -159,6 +175,8 @@ export class App {
     this.update()
   }
 }
+
+const pageAddress = () => location.hash.replace(/^#?\/?/, '')
 
 /** @type {Open} */
 function lost() {

@@ -10,6 +10,7 @@ import (
 	"crypto/subtle"
 	"net"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/stead-io/stead/api"
@@ -31,6 +32,8 @@ type Config struct {
 	Token func() string
 	// Actor is the name under which the history shows changes.
 	Actor string
+	// Service is the one that the first page is about. Empty: the page lists all, if there are several.
+	Service string
 }
 
 // Console is an http.Handler for one person.
@@ -40,6 +43,7 @@ type Config struct {
 type Console struct {
 	entrance string // path that sets the cookie
 	prefix   string // path before that of the pages and the API
+	query    string // of the first page
 	cookie   string
 	pages    http.Handler
 	api      *members
@@ -48,6 +52,9 @@ type Console struct {
 // New returns a console. The caller must close it.
 func New(config Config) *Console {
 	c := &Console{entrance: "/" + rand.Text(), prefix: "/" + rand.Text(), cookie: rand.Text(), api: newMembers(config)}
+	if config.Service != "" {
+		c.query = "?service=" + url.QueryEscape(config.Service)
+	}
 	c.pages = http.StripPrefix(c.prefix, pages.Handler())
 	return c
 }
@@ -61,6 +68,7 @@ func (c *Console) URL(address net.Addr) string { return "http://" + address.Stri
 // ServeHTTP implements http.Handler.
 func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	path, inside := strings.CutPrefix(r.URL.Path, c.prefix)
+	_, apiPath := splitService(path)
 	otherName, otherPage := pageguard.Guard{}.CheckName(r), pageguard.CheckSender(r)
 	switch {
 	case otherName != nil:
@@ -69,12 +77,12 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.SetCookie(w, &http.Cookie{Name: cookieName, Value: c.cookie, Path: c.prefix + "/", HttpOnly: true, SameSite: http.SameSiteStrictMode})
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("Referrer-Policy", "no-referrer")
-		http.Redirect(w, r, c.prefix+pages.Path, http.StatusSeeOther)
+		http.Redirect(w, r, c.prefix+pages.Path+c.query, http.StatusSeeOther)
 	case !inside:
 		refuse(w, "open the address that `stead console` has printed")
 	case strings.HasPrefix(path, pages.Path):
 		c.pages.ServeHTTP(w, r)
-	case !strings.HasPrefix(path, "/v1/"):
+	case !strings.HasPrefix(apiPath, "/v1/"):
 		api.NewProblem(api.CodeNotFound, "%s is not a path of the console", api.Truncate(path)).WriteTo(w)
 	case otherPage != nil:
 		otherPage.WriteTo(w)

@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -15,6 +16,7 @@ import (
 const (
 	membersPath    = "/v1/members"
 	followInterval = 10 * time.Second
+	listMax        = 16 << 20 // bytes; enough for all routes of all services
 )
 
 // member is an address of a member.
@@ -61,15 +63,9 @@ func (m *members) know(listed []member) {
 }
 
 func (m *members) listedBy(ctx context.Context, asked member) (listed []member) {
-	request, _ := http.NewRequestWithContext(ctx, http.MethodGet, membersPath+"?consistency=stale", nil) // the URL is valid
-	response, _, err := m.try(request, asked, membersPath, nil)
-	if err != nil {
-		return nil
-	}
-	defer response.close()
 	var list api.MemberList
-	cluster := api.ClusterID(response.Header.Get(api.HeaderCluster))
-	if cluster == "" || json.NewDecoder(io.LimitReader(response.body, bodyMax)).Decode(&list) != nil {
+	cluster, err := m.read(ctx, asked, membersPath, &list)
+	if err != nil || cluster == "" {
 		return nil
 	}
 	for _, other := range list.Members {
@@ -78,4 +74,18 @@ func (m *members) listedBy(ctx context.Context, asked member) (listed []member) 
 		}
 	}
 	return listed
+}
+
+// read decodes what one member knows at a path, and returns the id of its cluster.
+func (m *members) read(ctx context.Context, asked member, path string, result any) (api.ClusterID, error) {
+	request, _ := http.NewRequestWithContext(ctx, http.MethodGet, path+"?consistency=stale", nil) // the URL is valid
+	response, _, err := m.try(request, asked, path, nil)
+	if err != nil {
+		return "", err
+	}
+	defer response.close()
+	if response.StatusCode != http.StatusOK {
+		return "", fmt.Errorf("%s responds with %s", asked.base, response.Status)
+	}
+	return api.ClusterID(response.Header.Get(api.HeaderCluster)), json.NewDecoder(io.LimitReader(response.body, listMax)).Decode(result)
 }

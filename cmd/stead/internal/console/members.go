@@ -120,8 +120,12 @@ func (r *response) close() {
 // try sends a request to one member. next reports whether another member may get the request: it had no effect, and another one may
 // respond with something better.
 func (m *members) try(r *http.Request, to member, path string, body []byte) (got *response, next bool, err error) {
+	service, apiPath := splitService(path)
+	if to, err = m.forService(r.Context(), to, service); err != nil {
+		return nil, true, err
+	}
 	ctx, cancel := context.WithCancel(r.Context())
-	silence := time.AfterFunc(timeout(r, path), cancel)
+	silence := time.AfterFunc(timeout(r, apiPath), cancel)
 	abandon := func() { silence.Stop(); cancel() }
 	request, err := http.NewRequestWithContext(ctx, r.Method, to.base+path, bytes.NewReader(body))
 	if err != nil {
@@ -147,7 +151,7 @@ func (m *members) try(r *http.Request, to member, path string, body []byte) (got
 		return nil, true, fmt.Errorf("%s is a member of another cluster", to.base)
 	}
 	got = &response{Response: answer, body: answer.Body, silence: silence, silenceMax: silenceMax, cancel: cancel}
-	if path == overviewPath {
+	if apiPath == overviewPath {
 		got.silenceMax = overviewSilenceMax
 	}
 	silence.Reset(got.silenceMax)

@@ -1,7 +1,9 @@
-// Sends requests to the control API, on the server that served the page. Paths are relative to /v1/.
+// Sends requests to the control API, on the server that served the page. Paths are relative to the /v1/ of the chosen service.
 
-/** The URL of the API. A server in front of this one may have added a prefix to the path. */
-export const root = new URL('../v1/', document.baseURI)
+import { apiOf, chosenService } from './services.js'
+
+/** The URL of the API. Choosing another service loads the page again. */
+export const root = apiOf(chosenService())
 
 /** An error of the API, or of the connection to it. */
 export class Problem extends Error {

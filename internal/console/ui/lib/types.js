@@ -14,7 +14,7 @@
  * @typedef {{ id?: string, name: string, api: string, raft: string, voter: boolean, leader: boolean, alive: boolean, applied?: number,
  *   level?: number, stage?: string, note?: string }} Member
  * @typedef {{ cluster: string, kinds?: string[], settings: { service: string, state: string, keys: string[], no_key: string, slot_bits: number, replicas: number,
- *   balance?: string },
+ *   balance?: string, cache?: boolean, added?: boolean }, services?: string[],
  *   version: Version, change: number, level: number, leader?: string, members: Member[], slots?: Record<string, number>, copies?: number, degraded?: { summary: string },
  *   nodes: { up: number, suspect: number, down: number, draining: number }, alarms?: string[], time: string }} Cluster
  *

@@ -4,6 +4,7 @@ import { get } from '../lib/api.js'
 import { clock, count } from '../lib/format.js'
 import { keyArguments } from '../lib/keys.js'
 import { h } from '../lib/view.js'
+import { command } from '../parts/command.js'
 import { keyLink, nodeLink } from '../parts/links.js'
 import { mark } from '../parts/mark.js'
 import { table } from '../parts/table.js'
@@ -14,7 +15,7 @@ import { table } from '../parts/table.js'
 /** @type {{ status: 'dead' | 'late' | 'failing', title: string, mood: import('../parts/mark.js').Mood, due: string, what: import('../lib/view.js').Content }[]} */
 const sections = [
   { status: 'dead', title: 'Dead', mood: 'bad', due: 'Last attempt', what: [
-    'The service has failed all attempts. After the repair, send them again with ', h('code', null, 'stead alarms replay --all'), ', or one by one.'] },
+    'The service has failed all attempts. After the repair, send them again with ', command('stead alarms replay --all'), ', or one by one.'] },
   { status: 'late', title: 'Late', mood: 'warn', due: 'Due', what:
     'These keys have an alarm that was due more than 10 seconds ago. If the number does not fall, the service hangs or is too slow.' },
   { status: 'failing', title: 'Failing', mood: 'warn', due: 'Next attempt', what: 'An attempt has failed. They are sent again, with growing pauses.' },
@@ -33,7 +34,7 @@ export function alarms(app) {
         h('section', null, h('dl', { class: 'figures' },
           figure('Waiting', found.waiting), figure('Dead', found.dead, 'bad'), figure('Keys with late ones', found.late, 'warn'),
           figure('Failing', found.failing, 'warn'), figure('Paused slots and keys', found.paused, 'warn'))),
-        found.paused > 0 && h('p', { class: 'note warn' }, 'An operator has paused alarms. To send them: ', h('code', null, 'stead alarms resume --all'),
+        found.paused > 0 && h('p', { class: 'note warn' }, 'An operator has paused alarms. To send them: ', command('stead alarms resume --all'),
           ', or a key instead of ', h('code', null, '--all'), '.'),
         sections.map(section => attention(section, /** @type {AlarmSummary} */ (found))),
         byNode(found),
@@ -62,12 +63,12 @@ export function alarms(app) {
           ...(status === 'late' ? [] : [{ name: 'To send it now', minor: true, cell: replay }]),
         ],
       }) : h('p', { class: 'quiet' }, 'Only operators see which.'),
-      known && total > rows.length && h('p', { class: 'quiet' }, 'There are more: ', h('code', null, `stead alarms --status ${status}`)))
+      known && total > rows.length && h('p', { class: 'quiet' }, 'There are more: ', command(`stead alarms --status ${status}`)))
   }
 }
 
 /** @param {Alarm} alarm */
-const replay = ({ key = '', name }) => h('code', null, `stead alarms replay ${keyArguments(key, name)}`)
+const replay = ({ key = '', name }) => command(`stead alarms replay ${keyArguments(key, name)}`)
 
 /**
  * @param {string} name

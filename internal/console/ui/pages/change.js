@@ -5,6 +5,7 @@ import { clock, count, counted, percent, readable, version } from '../lib/format
 import { h } from '../lib/view.js'
 import { cancel, rollBack } from '../parts/actions.js'
 import { loss, moved, took } from '../parts/changes.js'
+import { command } from '../parts/command.js'
 import { propose } from '../parts/dialog.js'
 import { facts } from '../parts/facts.js'
 import { nodeLink, pastRingLink, slotLink } from '../parts/links.js'
@@ -111,7 +112,7 @@ function difference(diff) {
         ],
       }),
       slots.length > slotsShown && h('p', null, `${counted(slots.length - slotsShown, 'other slot')}. This command lists all: `,
-        h('code', null, 'stead ring diff --each-slot'))))
+        command('stead ring diff --each-slot'))))
 }
 
 /** @param {Version} ring */

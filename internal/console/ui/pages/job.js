@@ -4,6 +4,7 @@ import { ask, get } from '../lib/api.js'
 import { clock, count, counted, duration } from '../lib/format.js'
 import { Reading } from '../lib/reading.js'
 import { h } from '../lib/view.js'
+import { command } from '../parts/command.js'
 import { facts } from '../parts/facts.js'
 import { jobButtons, jobProgress, jobRequest, jobState } from '../parts/jobs.js'
 import { keyLink } from '../parts/links.js'
@@ -95,7 +96,7 @@ export function job(app, id) {
           { name: 'Time', number: true, minor: true, cell: ({ time }) => clock(new Date(time), app.live.now()) },
         ],
       }),
-      failures.length > failuresShown && h('p', { class: 'quiet' }, 'There are more: ', h('code', null, `stead jobs show ${id}`)),
+      failures.length > failuresShown && h('p', { class: 'quiet' }, 'There are more: ', command(`stead jobs show ${id}`)),
     ]
   }
 }

@@ -3,6 +3,7 @@
 import { get } from '../lib/api.js'
 import { clock, count } from '../lib/format.js'
 import { h } from '../lib/view.js'
+import { command } from '../parts/command.js'
 import { jobProgress, jobRequest, jobState } from '../parts/jobs.js'
 import { jobLink } from '../parts/links.js'
 import { mark } from '../parts/mark.js'
@@ -26,7 +27,7 @@ export function jobs(app) {
           { name: 'Failed', number: true, cell: ({ failed }) => failed ? mark('bad', count(failed)) : '0' },
           { name: 'Started', minor: true, cell: ({ created, actor }) => [clock(new Date(created), app.live.now()), h('small', null, `by ${actor}`)] },
         ],
-      }) : h('p', null, 'There is no job. ', app.operator && ['To start one: ', h('code', null, "stead keys each POST '/t/{key}/migrate'")])),
+      }) : h('p', null, 'There is no job. ', app.operator && ['To start one: ', command("stead keys each POST '/t/{key}/migrate'")])),
     ],
   }
 }

@@ -2,6 +2,7 @@
 
 import { get, send } from '../lib/api.js'
 import { keyOf, keyQuery } from '../lib/keys.js'
+import { chosenService, serviceAddress } from '../lib/services.js'
 import { h } from '../lib/view.js'
 import { facts } from '../parts/facts.js'
 import { keyForm } from '../parts/keyform.js'
@@ -15,7 +16,7 @@ import { pastKey } from './pastkey.js'
 /** @typedef {{ id: string, address: string, public_address?: string, status: string }} Replica */
 /** @typedef {import('../lib/historytypes.js').KeyHint} KeyHint */
 /** @typedef {{ key?: string, key_hex: string, hash: string, slot: number, epoch: number, replicas: Replica[], hint?: KeyHint }} Location */
-/** @typedef {Location & { rule: string, why: string }} Explanation */
+/** @typedef {Location & { rule: string, why: string, service?: string }} Explanation */
 
 const processName = /^[A-Za-z0-9][\w.-]{0,63}$/
 
@@ -35,7 +36,7 @@ export function key(app, name, query) {
     async refresh() {
       if (target) found = await send('ring/explain', { target, method, headers: lines(headers), body })
       else if (asked || hex) found = await get('ring/locate', { key: asked, key_hex: hex })
-      if (found?.key_hex) moves ??= keyMoves(app, keyAt(found))
+      if (found?.key_hex && !otherService(found)) moves ??= keyMoves(app, keyAt(found))
       moves?.refresh()
       isNode = isNode || processName.test(asked) && await get(`nodes/${asked}`).then(() => true, () => false)
     },
@@ -51,6 +52,11 @@ export function key(app, name, query) {
     ],
   }
 
+  /** The service that the routes choose for a request, unless it is that of the page. @param {Location | Explanation} location */
+  function otherService(location) {
+    return 'service' in location && location.service !== chosenService() && location.service
+  }
+
   function about() {
     const rules = app.live.overview?.cluster.settings.keys ?? []
     return h('p', null, 'The key of a request is the tenant, user or object that it is about. All requests with the same key go to the same node. ',
@@ -59,6 +65,11 @@ export function key(app, name, query) {
 
   /** @param {Location | Explanation} location */
   function answer(location) {
+    const other = otherService(location)
+    if (other) {
+      const link = h('a', { href: serviceAddress(other, window.location.hash) }, other)
+      return h('p', { class: 'lead', role: 'status' }, 'The request goes to the service ', link, '.')
+    }
     if (!location.key_hex) return h('p', { class: 'lead', role: 'status' }, 'The request has no key: ', /** @type {Explanation} */ (location).why, '.')
     const encoded = keyAt(location)
     const [primary, ...copies] = location.replicas

@@ -4,6 +4,7 @@ import { ask, get } from '../lib/api.js'
 import { clock, count, percent } from '../lib/format.js'
 import { Reading } from '../lib/reading.js'
 import { h } from '../lib/view.js'
+import { command } from '../parts/command.js'
 import { mark } from '../parts/mark.js'
 import { missingSlots, onlyOperators, problemNote } from '../parts/problem.js'
 import { failedStarts, releaseState, rollout } from '../parts/rollout.js'
@@ -53,7 +54,7 @@ export function releases(app) {
 
   /** @param {Program[]} programs */
   function describe(programs) {
-    if (!programs.length) return h('p', null, 'No program is deployed. To deploy one: ', h('code', null, 'stead deploy NAME --dir DIR -- COMMAND'))
+    if (!programs.length) return h('p', null, 'No program is deployed. To deploy one: ', command('stead deploy NAME --dir DIR -- COMMAND'))
     const { value, problem } = census
     return [
       h('p', { class: 'quiet' }, value
@@ -78,7 +79,7 @@ export function releases(app) {
       h('div', null, isWhole && rollout(program, counts)),
       releaseTable(program, rows, counts),
       unstarted && h('p', { class: 'quiet' }, `Keys that have run no release yet: ${count(unstarted)}.`),
-      unused > 0 && h('p', { class: 'quiet' }, `Older releases: ${count(unused)}. To list them: `, h('code', null, 'stead programs')),
+      unused > 0 && h('p', { class: 'quiet' }, `Older releases: ${count(unused)}. To list them: `, command('stead programs')),
       failedStarts(counts, app.live.now()))
   }
 

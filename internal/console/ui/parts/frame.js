@@ -2,6 +2,7 @@
 
 import { clock, duration } from '../lib/format.js'
 import { runsPrograms } from '../lib/kinds.js'
+import { isStateless, severalServices } from '../lib/services.js'
 import { h } from '../lib/view.js'
 import { dialog } from './dialog.js'
 import { mark } from './mark.js'
@@ -21,9 +22,7 @@ export function frame(app) {
     h('a', { class: 'skip', href: '#main', onclick: skip }, 'Skip to the page'),
     h('header', null, h('div', { class: 'inner' },
       h('a', { class: 'name', href: '#/' }, 'Stead', service(app)),
-      navigation(app),
-      condition(app),
-      search(),
+      !app.listsServices && [navigation(app), condition(app), !isStateless(app.live) && search()],
     )),
     connection(app),
     h('main', { id: 'main' },
@@ -51,7 +50,8 @@ function view(app) {
 /** @param {App} app */
 function service(app) {
   const name = app.live.overview?.cluster.settings.service
-  return name && name !== 'default' && h('span', { class: 'quiet' }, ` ${name}`)
+  const isShown = severalServices(app.live).length ? !app.listsServices : name !== 'default'
+  return name && isShown && h('span', { class: 'quiet' }, ` ${name}`)
 }
 
 /**
@@ -68,8 +68,10 @@ const currentPath = () => location.hash.replace(/^#?\/?/, '').split(/[/?]/)[0]
 
 /** @param {App} app */
 function navigation(app) {
-  const offered = links.filter(([path]) => path !== 'releases' || runsPrograms(app.live))
-  return h('nav', { 'aria-label': 'Pages' }, offered.map(([path, title]) =>
+  const lacking = [...runsPrograms(app.live) ? [] : ['releases'], ...isStateless(app.live) ? ['keys', 'jobs', 'alarms'] : []]
+  const offered = links.filter(([path]) => !lacking.includes(path))
+  const services = severalServices(app.live).length > 0 && h('a', { key: 'services', href: './' }, 'Services')
+  return h('nav', { 'aria-label': 'Pages' }, services, offered.map(([path, title]) =>
     h('a', { key: path, href: `#/${path}`, 'aria-current': path === currentPath() ? 'page' : undefined }, title)))
 }
 
@@ -127,5 +129,5 @@ function footer(app) {
   const { overview } = app.live
   return h('footer', null, h('div', { class: 'inner' },
     app.caller && h('span', null, app.caller.authenticated ? `${app.caller.name} (${app.caller.role})` : 'Everyone who reaches this page may make changes'),
-    overview && h('span', null, `Cluster ${overview.cluster.cluster.slice(0, 8)}`)))
+    overview && h('span', null, `${overview.cluster.settings.added ? 'Service' : 'Cluster'} ${overview.cluster.cluster.slice(0, 8)}`)))
 }

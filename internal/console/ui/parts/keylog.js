@@ -5,6 +5,7 @@ import { day, timeOfDay } from '../lib/format.js'
 import { keyArguments, keyQuery } from '../lib/keys.js'
 import { Reading } from '../lib/reading.js'
 import { h } from '../lib/view.js'
+import { command } from './command.js'
 import { missingNote, section } from './keysections.js'
 import { mark } from './mark.js'
 import { userText } from './usertext.js'
@@ -43,7 +44,7 @@ export function keyLog(app, key) {
     return [
       h('div', { class: 'log', role: 'group', tabindex: 0, 'aria-label': 'Log, the newest line last' }, h('ol', null, lines.map((line, i) =>
         [days[i] !== days[i - 1] && h('li', { key: `day of ${line.time}`, class: 'date' }, days[i]), row(line)]))),
-      h('p', { class: 'quiet' }, 'The newest line is last. For earlier ones: ', h('code', null, `stead keys logs --since 24h ${keyArguments(key)}`)),
+      h('p', { class: 'quiet' }, 'The newest line is last. For earlier ones: ', command(`stead keys logs --since 24h ${keyArguments(key)}`)),
     ]
   }
 }

@@ -4,6 +4,7 @@ import { Problem, sendLong } from '../lib/api.js'
 import { clock, counted, size } from '../lib/format.js'
 import { keyArguments } from '../lib/keys.js'
 import { h } from '../lib/view.js'
+import { command } from './command.js'
 import { facts } from './facts.js'
 import { inWords } from './keychanges.js'
 import { listed } from './links.js'
@@ -76,7 +77,7 @@ function when({ at, before, change }) {
 const outcome = (key, { deleted, bytes, alarms, late }) => [
   deleted ? 'The key is restored, and has no state.' : `The key is restored, with ${size(bytes)} of state.`,
   late && [' It was written after the plan, and that was undone too', late.changes > 0 && [': at least ', changeCount(late)], '.'],
-  alarms > 0 && [' Its alarms are paused. To send them: ', h('code', null, `stead alarms resume ${keyArguments(key)}`)],
+  alarms > 0 && [' Its alarms are paused. To send them: ', command(`stead alarms resume ${keyArguments(key)}`)],
 ]
 
 /** @param {import('../lib/archivetypes.js').ChangeCount} count */

@@ -3,6 +3,7 @@
 import { clock, count, counted, duration, size } from '../lib/format.js'
 import { keyArguments } from '../lib/keys.js'
 import { h } from '../lib/view.js'
+import { command } from './command.js'
 import { facts } from './facts.js'
 import { nodeLink, slotLink } from './links.js'
 import { mark } from './mark.js'
@@ -85,7 +86,7 @@ export const alarmSection = ({ key, alarms, more_alarms }, now) => section('Alar
       { name: 'Status', cell: ({ status, error }) => [mark(moods[status] ?? 'off', status), error && h('small', null, userText(error))] },
     ],
   }) : h('p', { class: 'quiet' }, 'The key has none.'),
-  more_alarms && h('p', { class: 'quiet' }, 'There are more: ', h('code', null, `stead alarms ${keyArguments(key).replace(/^(--hex )?(-- )?/, '$1--key=')}`)))
+  more_alarms && h('p', { class: 'quiet' }, 'There are more: ', command(`stead alarms ${keyArguments(key).replace(/^(--hex )?(-- )?/, '$1--key=')}`)))
 
 /** @param {import('../lib/keytypes.js').KeyAlarm} alarm */
 const repetition = ({ every, cron, time_zone = 'UTC' }) => every ? `every ${count(every)} s` : cron && userText(`${cron} (${time_zone})`)

@@ -1,6 +1,7 @@
 // Says why something has failed, and what to do.
 
 import { counted } from '../lib/format.js'
+import { forService } from '../lib/services.js'
 import { h } from '../lib/view.js'
 import { nodeLink } from './links.js'
 import { linked } from './mentions.js'
@@ -12,9 +13,10 @@ import { linked } from './mentions.js'
  */
 export function explain({ code, message, next }, overview) {
   if (code === 'plan_stale') return 'The cluster has changed since. Here is what would happen now.'
+  if (code === 'service_unknown') return [`${message}. `, h('a', { href: './' }, 'Show the services')]
   const isUnreached = message.startsWith('no member of the control plane responds') // says `stead console`, which cannot know of a leader
   if (code === 'no_leader' && !isUnreached) return 'The control plane has no leader now, so nothing can change. The members usually elect one within seconds.'
-  return [linked(message, overview), !message.endsWith('.') && '.', next && ` What to do: ${next}.`]
+  return [linked(message, overview), !message.endsWith('.') && '.', next && ` What to do: ${forService(next)}.`]
 }
 
 /**

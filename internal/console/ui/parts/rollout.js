@@ -2,6 +2,7 @@
 
 import { clock, count, counted } from '../lib/format.js'
 import { h } from '../lib/view.js'
+import { command } from './command.js'
 import { keyLink } from './links.js'
 import { mark } from './mark.js'
 import { userText } from './usertext.js'
@@ -53,7 +54,7 @@ export function rollout({ name, releases }, counts) {
       h('progress', { max: total, value: own.keys, 'aria-label': `Rollout of release ${newest.number} of ${name}` })),
     newest.status === 'stopped' && newest.failures?.length && h('p', { class: 'note bad' },
       `The rollout has stopped, because release ${newest.number} has not started for some keys. What to do: deploy a correction, or continue with `,
-      h('code', null, `stead programs promote ${name}`), '.'),
+      command(`stead programs promote ${name}`), '.'),
   ]
 }
 

@@ -3,6 +3,7 @@
 import { get, send } from '../lib/api.js'
 import { clock, count } from '../lib/format.js'
 import { h } from '../lib/view.js'
+import { command } from './command.js'
 import { propose } from './dialog.js'
 import { outcome } from './keylimits.js'
 import { keyLink, nodeLink } from './links.js'
@@ -39,7 +40,7 @@ export function suspendedKeys(app, keys) {
         ...(app.operator ? [{ name: 'Action', cell: button }] : []),
       ],
     }),
-    keys.length > rowsMax && h('p', { class: 'quiet' }, 'There are more: ', h('code', null, 'stead keys suspended')))
+    keys.length > rowsMax && h('p', { class: 'quiet' }, 'There are more: ', command('stead keys suspended')))
 }
 
 /**

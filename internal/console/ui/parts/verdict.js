@@ -3,7 +3,7 @@
 import { counted } from '../lib/format.js'
 
 /**
- * @param {import('../lib/live.js').Live} live
+ * @param {Pick<import('../lib/live.js').Live, 'overview' | 'changedAt' | 'problem'>} live
  * @returns {{ mood: import('./mark.js').Mood, text: string }}
  */
 export function verdict({ overview, changedAt, problem }) {

@@ -31,6 +31,8 @@ the cluster with your certificate or token, until Ctrl-C. It prints the address 
 
 Everyone who knows that address has your permissions. It is valid until the command ends.
 
+If the cluster has several services, the first page lists them. With --service, it is the overview of that service.
+
 Only operators see the pages about keys and releases. A key is "awake" while its program runs, and otherwise "asleep". It
 is "failing" if the program's last start has failed, or the program keeps crashing, and "not responding" if its requests
 time out. "Not known" means that the key's node could not be asked. Setting a variable needs nodes with --allow-deploy,
@@ -106,6 +108,15 @@ func serveConsole(o *connection.Flags, s *connection.Session, listen string, ope
 func consoleConfig(o *connection.Flags, s *connection.Session) (config console.Config, err error) {
 	logger := connection.WarningsOf(s.Command)
 	config = console.Config{Actor: o.ActorName()}
+	if o.Service() != "" {
+		cluster, err := s.Client.Cluster(client.WithConsistency(s.Context(), "stale"))
+		if err != nil {
+			return config, err
+		}
+		if len(cluster.Services) > 0 { // an older member has no paths for services
+			config.Service = o.Service()
+		}
+	}
 	if config.Security, err = o.Security(logger); err != nil {
 		return config, err
 	}
