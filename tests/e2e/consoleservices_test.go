@@ -33,7 +33,7 @@ func TestConsoleOfServices(t *testing.T) {
 	address := cluster.FreeAddress(t)
 	args := []string{"node", "--service", "shop", "--id", "n1", "--listen", address, "--data-dir", c.Dir("shop-n1"), "--control", strings.Join(c.APIs, ",")}
 	node := cluster.Run(t, "shop-n1", cluster.Binary(t), append(args, c.TLSArgs(transport.RoleNode, "shop/n1")...)...)
-	page.Await("/kv/shop", "/assets", "stateless", "all other requests", "0 of 0 up", "There are no nodes")
+	page.Await("/kv/shop", "/assets", "stateless", "all other requests", "0 of 0 up", "there are no nodes")
 	picture("services")
 
 	page.Click("assets")
@@ -63,7 +63,7 @@ func TestConsoleOfServices(t *testing.T) {
 	c.Members[0].Kill() // the only one that the command was given
 	node.Kill()
 	page.Click("Services")
-	page.Await("n1 is down", "stead --service shop nodes", "All services", "c1")
+	page.Await("n1 is down", "stead --service shop doctor", "All services", "c1")
 	picture("services-node-down")
 	page.Go(strings.TrimSuffix(page.Address(), "#/") + "#/nodes/n1") // an address from the time with one service
 	page.Await("Node n1", c.NodeAddrs[0])
