@@ -25,15 +25,11 @@ func TestConsoleOfServices(t *testing.T) {
 		t.Errorf("with one service, the page has:\n%s", text)
 	}
 
-	for _, add := range []api.ServiceAdd{{Name: "shop", Routes: []string{"/kv/shop"}}, {Name: "assets", Routes: []string{"/assets"}, Stateless: true}} {
-		if _, err := c.Client.AddService(t.Context(), add); err != nil {
-			t.Fatal(err)
-		}
+	shop := c.AddService(api.ServiceAdd{Name: "shop", Routes: []string{"/kv/shop"}}, 1)
+	if _, err := c.Client.AddService(t.Context(), api.ServiceAdd{Name: "assets", Routes: []string{"/assets"}, Stateless: true}); err != nil {
+		t.Fatal(err)
 	}
-	address := cluster.FreeAddress(t)
-	args := []string{"node", "--service", "shop", "--id", "n1", "--listen", address, "--data-dir", c.Dir("shop-n1"), "--control", strings.Join(c.APIs, ",")}
-	node := cluster.Run(t, "shop-n1", cluster.Binary(t), append(args, c.TLSArgs(transport.RoleNode, "shop/n1")...)...)
-	page.Await("/kv/shop", "/assets", "stateless", "all other requests", "0 of 0 up", "there are no nodes")
+	page.Await("/kv/shop", "/assets", "stateless", "all other requests", "0 of 0 up", "there are no nodes", "/services/assets/v1/nodes")
 	picture("services")
 
 	page.Click("assets")
@@ -46,7 +42,7 @@ func TestConsoleOfServices(t *testing.T) {
 	page.Await("Stead shop", "1 of 1 up")
 	page.Click("Nodes")
 	page.Click("n1")
-	page.Await("Node n1", address)
+	page.Await("Node n1", shop.NodeAddrs[0])
 	page.Type("Where is a key?", "<b>acme")
 	page.Await("<b>acme is on n1")
 	page.Click("Or find the node of a request")
@@ -61,7 +57,7 @@ func TestConsoleOfServices(t *testing.T) {
 	picture("service")
 
 	c.Members[0].Kill() // the only one that the command was given
-	node.Kill()
+	shop.Nodes[0].Kill()
 	page.Click("Services")
 	page.Await("n1 is down", "stead --service shop doctor", "All services", "c1")
 	picture("services-node-down")

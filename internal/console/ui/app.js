@@ -63,6 +63,8 @@ export class App {
     this.live = new Live(() => this.#changed())
     this.page = this.#open()
     addEventListener('hashchange', () => this.#show())
+    // Chromium sends no hashchange if Back also changes the query, as it does on the way to the list of services.
+    addEventListener('popstate', () => { if (this.listsServices !== this.#settleService()) this.#show() })
     addEventListener('resize', () => this.update())
     listenForKeys()
     this.#identify()

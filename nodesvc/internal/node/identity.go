@@ -2,10 +2,14 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/internal/pace"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
+	"github.com/stead-io/stead/nodesvc/internal/node/knownring"
 )
 
 // Security returns what the node needs for connections to other nodes. It accepts only nodes of the same service.
@@ -36,4 +40,15 @@ func (c Config) checkService(settings api.Settings) error {
 	}
 	return fmt.Errorf("%w: it holds for %s, and this node joins %s; correct --service, or get a certificate with: stead pki issue node %s --service %s",
 		transport.ErrImpostor, cmp.Or(own.Service, "the cluster's first service"), settings.Service, c.ID, settings.Service)
+}
+
+// awaitAdmission ends the node if the members refuse to give it a ring, as they do if its certificate or token is for another service.
+// Its registration would be refused too, but that waits for a ring.
+func (n *Node) awaitAdmission(ctx context.Context) {
+	for pace.Sleep(ctx, knownring.SavedRingDelay) == nil && !chans.IsClosed(n.rings.Arrived) {
+		if _, err := n.control.Node(ctx, n.ID()); api.CodeOf(err) == api.CodeForbidden {
+			n.life.Fail(fmt.Errorf("the members refuse this node; check its --service, and its certificate or token: %w", err))
+			return
+		}
+	}
 }

@@ -1,10 +1,12 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
@@ -80,6 +82,24 @@ func statusOver(t *testing.T, security transport.Security, address, path string)
 	}
 	defer response.Body.Close()
 	return response.StatusCode
+}
+
+// refusingControl gives no ring to a node of another service.
+type refusingControl struct{ *fakeControl }
+
+func (refusingControl) Node(context.Context, api.NodeID) (api.Node, error) {
+	return api.Node{}, api.NewProblem(api.CodeForbidden, "node n0 does not belong to service shop")
+}
+
+func TestNodeEndsIfMembersRefuseIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := openNode(t, testConfig(refusingControl{newFakeControl(nil)}))
+		<-node.life.Failure.Failed()
+		if err := node.Err(); api.CodeOf(err) != api.CodeForbidden {
+			t.Errorf("got %v", err)
+		}
+		_ = node.Close(t.Context())
+	})
 }
 
 func TestNodeRefusesCertificateOfAnotherService(t *testing.T) {

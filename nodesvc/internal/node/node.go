@@ -185,6 +185,7 @@ func (n *Node) start() {
 	memberCtx := n.Membership.Begin(ctx, savedVersion)
 	n.rings.BeforeFirst = func(view *ring.View) { n.limits.Fetch(ctx, view) }
 	n.running.Go(func() { _ = n.control.Watch(ctx, nil, n.rings.Update) })
+	n.running.Go(func() { n.awaitAdmission(ctx) })
 	n.running.Go(func() { n.health.Run(ctx, api.NodeBeatInterval) })
 	n.running.Go(func() { n.canary.Run(ctx) })
 	if n.config.Service != nil {
