@@ -142,14 +142,24 @@ func (k *kubernetes) publish(p *pod, service string) {
 }
 
 // install does what the controllers do with a new chart: they start everything at once.
-func (k *kubernetes) install(ctx context.Context) error {
+func (k *kubernetes) install(ctx context.Context) error { return k.start(ctx, k.current()) }
+
+// installBeside installs a further release.
+func (k *kubernetes) installBeside(ctx context.Context, added *rendered) error {
+	k.mu.Lock()
+	k.chart = k.chart.with(added)
+	k.mu.Unlock()
+	return k.start(ctx, added)
+}
+
+func (k *kubernetes) start(ctx context.Context, chart *rendered) error {
 	all, ctx := errgroup.WithContext(ctx)
-	all.Go(func() error { return k.runJobs(ctx) })
-	for _, set := range k.chart.statefulSets {
+	all.Go(func() error { return k.runJobs(ctx, chart) })
+	for _, set := range chart.statefulSets {
 		k.api.Scale(set.Name, int(*set.Spec.Replicas))
 		all.Go(func() error { return k.createNumbers(ctx, set, 0, int(*set.Spec.Replicas)) })
 	}
-	for _, deployment := range k.chart.deployments {
+	for _, deployment := range chart.deployments {
 		for i := range *deployment.Spec.Replicas {
 			all.Go(func() error {
 				_, err := k.create(ctx, fmt.Sprintf("%s-1-%d", deployment.Name, i), "", deployment.Spec.Template)
@@ -161,17 +171,18 @@ func (k *kubernetes) install(ctx context.Context) error {
 }
 
 // runJobs runs the chart's jobs. Their names change with what they do, so those of a changed chart run again.
-func (k *kubernetes) runJobs(ctx context.Context) error {
-	for name, job := range k.current().jobs {
-		p, err := k.place(name, job.Spec.Template)
-		if err == nil {
-			err = p.runOnce(ctx, job.Spec.Template.Spec.Containers[0])
-		}
-		if err != nil {
-			return err
-		}
+func (k *kubernetes) runJobs(ctx context.Context, chart *rendered) error {
+	all, ctx := errgroup.WithContext(ctx)
+	for name, job := range chart.jobs {
+		all.Go(func() error {
+			p, err := k.place(name, job.Spec.Template)
+			if err != nil {
+				return err
+			}
+			return p.runOnce(ctx, job.Spec.Template.Spec.Containers[0])
+		})
 	}
-	return nil
+	return all.Wait()
 }
 
 // createNumbers starts pods of a StatefulSet: all at once, or one after the other is ready.
@@ -197,7 +208,7 @@ func (k *kubernetes) upgrade(ctx context.Context, chart *rendered) error {
 	k.chart = chart
 	k.mu.Unlock()
 	all, ctx := errgroup.WithContext(ctx)
-	all.Go(func() error { return k.runJobs(ctx) })
+	all.Go(func() error { return k.runJobs(ctx, chart) })
 	for _, set := range chart.statefulSets {
 		all.Go(func() error { return k.replaceNumbers(ctx, set) })
 	}

@@ -33,14 +33,16 @@ func (r *rendered) admits(to labels.Set, port int32, from labels.Set) bool {
 	hasPort := func(ports networkingv1.NetworkPolicyPort) bool {
 		return ports.Port.IntVal <= port && port <= *cmp.Or(ports.EndPort, &ports.Port.IntVal)
 	}
+	isSelected, isAdmitted := false, false
 	for _, policy := range r.policies {
 		if labels.SelectorFromSet(policy.Spec.PodSelector.MatchLabels).Matches(to) {
-			return slices.ContainsFunc(policy.Spec.Ingress, func(rule networkingv1.NetworkPolicyIngressRule) bool {
+			isSelected = true
+			isAdmitted = isAdmitted || slices.ContainsFunc(policy.Spec.Ingress, func(rule networkingv1.NetworkPolicyIngressRule) bool {
 				return (rule.From == nil || slices.ContainsFunc(rule.From, isPeer)) && (rule.Ports == nil || slices.ContainsFunc(rule.Ports, hasPort))
 			})
 		}
 	}
-	return true
+	return isAdmitted || !isSelected
 }
 
 // TestPortsWithoutTLS looks at each port that a pod declares.

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"strings"
@@ -59,8 +60,11 @@ func helm(args ...string) ([]byte, error) {
 }
 
 // render renders the chart with some values, each like name=value.
-func render(values ...string) (*rendered, error) {
-	args := []string{"template", release, chartDir}
+func render(values ...string) (*rendered, error) { return renderAs(release, values...) }
+
+// renderAs is render for a release with another name.
+func renderAs(name string, values ...string) (*rendered, error) {
+	args := []string{"template", name, chartDir}
 	for _, value := range values {
 		args = append(args, "--set", value)
 	}
@@ -156,6 +160,22 @@ func add[T any, P interface {
 	}
 	(*objects)[object.GetName()] = object
 	return nil
+}
+
+// with returns the objects of two releases.
+func (r *rendered) with(other *rendered) *rendered {
+	return &rendered{
+		union(r.services, other.services), union(r.accounts, other.accounts), union(r.statefulSets, other.statefulSets),
+		union(r.deployments, other.deployments), union(r.jobs, other.jobs), union(r.cronJobs, other.cronJobs), union(r.budgets, other.budgets),
+		union(r.roles, other.roles), union(r.bindings, other.bindings), union(r.policies, other.policies),
+	}
+}
+
+func union[T any](a, b map[string]T) map[string]T {
+	both := map[string]T{}
+	maps.Copy(both, a)
+	maps.Copy(both, b)
+	return both
 }
 
 // templates returns the pods' templates of all workloads.

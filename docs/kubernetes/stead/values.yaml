@@ -5,13 +5,21 @@ image:
   tag: ""                 # the chart's appVersion
   pullPolicy: IfNotPresent
 
-# Settings of the new cluster. Later, `stead cluster set` changes those that can change.
+# Settings of the new cluster, or of the service that addTo adds. Later, `stead cluster set` changes those that can change.
 cluster:
   service: ""             # name of the service
   state: managed          # managed, hooks or none
   replicas: auto          # of each slot, with state managed: 1 to 3, or auto for one on each node, up to 3
   slots: 4096             # at least 20 per node
   keys: []                # where a request has its key, such as ["path:/users/{key}/"]
+
+# Adds the service cluster.service to the cluster of another release in this namespace. This release then has only nodes, or only sync.
+# The values of tls and clusterDomain must be those of the other release, and the values of proxies are not used.
+addTo:
+  release: ""             # the name of that release
+  routes: []              # which requests the service gets, such as [example.com/notes]; each upgrade that changes the job sets them
+  stateless: false        # any node can serve any request; it needs cluster.state none
+  args: []                # more flags of `stead services add`, such as --cache; they count only when the service is added
 
 # Members of the control plane. After you raise replicas, run `stead members add` for each new pod, and again if the pod is replaced meanwhile.
 control:

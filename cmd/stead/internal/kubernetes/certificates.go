@@ -1,12 +1,12 @@
 package kubernetes
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"time"
@@ -27,6 +27,8 @@ type Release struct {
 	Labels  map[string]string
 	Members int
 	Nodes   int
+	// Service is empty, unless the release only adds this service to the cluster of the release whose Name is Cluster.
+	Service, Cluster string
 }
 
 // component is a part of the release whose pods share a Secret.
@@ -36,13 +38,16 @@ type component struct {
 }
 
 func (r Release) components() []component {
+	var nodes []pki.Request
+	for i := range r.Nodes {
+		nodes = append(nodes, pki.Request{Role: transport.RoleNode, Name: fmt.Sprintf("%s-node-%d", r.Name, i), Service: r.Service})
+	}
+	if r.Service != "" { // the operator adds the service, and no node's pod has its key
+		return []component{{r.Name + "-node-tls", nodes}, {r.Name + "-operator-tls", []pki.Request{{Role: transport.RoleOperator, Name: r.Name}}}}
+	}
 	control := []pki.Request{{Role: transport.RoleOperator, Name: operatorName}}
 	for i := range r.Members {
 		control = append(control, pki.Request{Role: transport.RoleMember, Name: fmt.Sprintf("%s-control-%d", r.Name, i)})
-	}
-	var nodes []pki.Request
-	for i := range r.Nodes {
-		nodes = append(nodes, pki.Request{Role: transport.RoleNode, Name: fmt.Sprintf("%s-node-%d", r.Name, i)})
 	}
 	return []component{
 		{r.Name + "-control-tls", control},
@@ -73,10 +78,13 @@ func (a *API) IssueCertificates(ctx context.Context, release Release, now time.T
 	return issued, nil
 }
 
-// openAuthority writes the release's CA to a directory. The first call creates it.
+// openAuthority writes the release's CA to a directory. The first call creates it, except for an added service.
 func (a *API) openAuthority(ctx context.Context, release Release, dir string, now time.Time) error {
-	name := release.Name + "-ca"
+	name := cmp.Or(release.Cluster, release.Name) + "-ca"
 	files, err := a.readSecret(ctx, name)
+	if errors.Is(err, ErrNotFound) && release.Cluster != "" {
+		return fmt.Errorf("%w: addTo.release must name a release in this namespace, and the values of tls must be that release's", err)
+	}
 	if errors.Is(err, ErrNotFound) {
 		created := filepath.Join(dir, "new")
 		if err := pki.Init(created, "Stead "+release.Name, pki.DaysCADefault, now); err != nil {
@@ -110,19 +118,14 @@ func (a *API) renew(ctx context.Context, release Release, c component, dir strin
 	}
 	files := make(map[string][]byte)
 	for _, request := range c.needed {
-		name := request.FileName()
-		if isFresh(present[name+".pem"], now) {
+		name := pki.Request{Role: request.Role, Name: request.Name}.FileName() // the names in a Secret cannot have the @ before a service
+		if isFresh(present[name+".pem"], request, now) {
 			continue
 		}
 		request.Days = pki.DaysLeafDefault
-		if _, err := pki.Issue(dir, dir, request, now); err != nil {
+		if files[name+".pem"], files[name+pki.KeySuffix], err = pki.IssuePEM(dir, request, now); err != nil {
 			return 0, err
 		}
-		added, err := readFiles(dir, name+".pem", name+"-key.pem")
-		if err != nil {
-			return 0, err
-		}
-		maps.Copy(files, added)
 		issued++
 	}
 	if issued == 0 {
@@ -139,14 +142,18 @@ func (a *API) renew(ctx context.Context, release Release, c component, dir strin
 	return issued, a.createSecret(ctx, c.secret, release.Labels, files)
 }
 
-// isFresh reports whether a certificate is valid for another third of its time.
-func isFresh(file []byte, now time.Time) bool {
+// isFresh reports whether a certificate fits a request, and is valid for another third of its time.
+func isFresh(file []byte, request pki.Request, now time.Time) bool {
 	block, _ := pem.Decode(file)
 	if block == nil {
 		return false
 	}
 	certificate, err := x509.ParseCertificate(block.Bytes)
-	return err == nil && certificate.NotAfter.Sub(now) > certificate.NotAfter.Sub(certificate.NotBefore)/3
+	if err != nil {
+		return false
+	}
+	identity, _ := transport.CertificateIdentity(certificate)
+	return identity == request.Identity() && certificate.NotAfter.Sub(now) > certificate.NotAfter.Sub(certificate.NotBefore)/3
 }
 
 func readFiles(dir string, names ...string) (map[string][]byte, error) {

@@ -74,6 +74,20 @@ func TestIssueCertificates(t *testing.T) {
 	use("shop-control-tls", "operator-kubectl", transport.Identity{Role: transport.RoleOperator, Name: "kubectl"})
 	use("shop-node-tls", "node-shop-node-3", transport.Identity{Role: transport.RoleNode, Name: "shop-node-3"})
 	use("shop-proxy-tls", "proxy", transport.Identity{Role: transport.RoleProxy, Name: "*"})
+
+	clusters := server.Secret("shop-node-tls")
+	for _, service := range []string{"earlier", "notes"} { // a release's Secrets outlast it
+		added := Release{Name: "notes", Nodes: 2, Service: service, Cluster: "shop"}
+		if _, err := cluster.IssueCertificates(t.Context(), added, time.Now()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	use("notes-node-tls", "node-notes-node-1", transport.Identity{Role: transport.RoleNode, Name: "notes-node-1", Service: "notes"})
+	use("notes-operator-tls", "operator-notes", transport.Identity{Role: transport.RoleOperator, Name: "notes"})
+	hasSameCA := bytes.Equal(server.Secret("notes-node-tls")["ca.pem"], clusters["ca.pem"])
+	if !hasSameCA || server.Secret("notes-ca") != nil || !maps.EqualFunc(clusters, server.Secret("shop-node-tls"), bytes.Equal) {
+		t.Error("the added service has a CA of its own, or has changed the cluster's Secret")
+	}
 }
 
 func TestErrors(t *testing.T) {
@@ -85,6 +99,10 @@ func TestErrors(t *testing.T) {
 	_, err := cluster.IssueCertificates(t.Context(), Release{Name: "shop"}, time.Now())
 	if err == nil || !strings.Contains(err.Error(), "cannot create Secret shop-ca") || !strings.Contains(err.Error(), "test cannot create secrets") {
 		t.Errorf("without permission: %v", err)
+	}
+	_, err = cluster.IssueCertificates(t.Context(), Release{Name: "notes", Service: "notes", Cluster: "shop"}, time.Now())
+	if err == nil || !strings.Contains(err.Error(), "addTo.release must name") {
+		t.Errorf("without the cluster's CA: %v", err)
 	}
 	if _, err := Open("", "", t.TempDir()); err == nil || !strings.Contains(err.Error(), "this is no pod") {
 		t.Errorf("outside of a pod: %v", err)

@@ -11,6 +11,33 @@ its volumes are found by it. */}}
 {{- end -}}
 {{- end }}
 
+{{/* The name of the service that this release adds to the cluster of another; empty if the release has its own members. */}}
+{{- define "stead.addedService" -}}
+{{- if (.Values.addTo | default dict).release -}}
+{{ .Values.cluster.service | default "?" }}
+{{- end -}}
+{{- end }}
+
+{{/* The name of the objects of the release that has the members. */}}
+{{- define "stead.clusterName" -}}
+{{- $release := (.Values.addTo | default dict).release | default .Release.Name -}}
+{{ include "stead.name" (dict "Release" (dict "Name" $release "Namespace" .Release.Namespace)) }}
+{{- end }}
+
+{{/* The settings of a new cluster or service, as arguments. */}}
+{{- define "stead.clusterFlags" -}}
+{{- with .Values.cluster -}}
+- --state={{ .state }}
+{{- if and (eq .state "managed") (ne (toString .replicas) "auto") }}
+- --replicas={{ .replicas }}
+{{- end }}
+- --slots={{ int .slots }}
+{{- range .keys }}
+- {{ printf "--keys=%s" . | quote }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/* The name of the CronJob for certificates, which may have 52 characters. A hash keeps long names of releases apart. */}}
 {{- define "stead.certificatesJobName" -}}
 {{- $name := include "stead.name" . -}}
@@ -45,7 +72,7 @@ Without access to the cluster, as in helm template, every upgrade looks like an 
 {{- end }}
 
 {{- define "stead.refuseAlarms" -}}
-{{- if not (include "stead.syncedService" .) -}}
+{{- if not (or (include "stead.syncedService" .) (include "stead.addedService" .)) -}}
 {{ include "stead.foundingFlag" (list . "refuse-alarms" "true") }}
 {{- end -}}
 {{- end }}
@@ -58,8 +85,8 @@ Without access to the cluster, as in helm template, every upgrade looks like an 
 {{/* Not empty if members and nodes stay open to all pods. They do in an installation that has had no policy for its members, because
 its pods may use them through client libraries. That ends when networkPolicy.admit is set. */}}
 {{- define "stead.staysOpen" -}}
-{{- $name := printf "%s-control" (include "stead.name" .) -}}
-{{- $isDecided := kindIs "slice" (.Values.networkPolicy | default dict).admit -}}
+{{- $name := printf "%s-control" (include "stead.clusterName" .) -}}
+{{- $isDecided := and (kindIs "slice" (.Values.networkPolicy | default dict).admit) (not (include "stead.addedService" .)) -}}
 {{- if and (not $isDecided) (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) -}}
 {{- if not (lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace $name) -}}
 true
@@ -92,18 +119,19 @@ $(POD_NAME).{{ include "stead.name" (index . 0) }}-{{ index . 1 }}.{{ (index . 0
 
 {{/* The addresses of all members. */}}
 {{- define "stead.members" -}}
-{{- $name := include "stead.name" . -}}
+{{- $name := include "stead.clusterName" . -}}
 {{- range $i := until (int .Values.control.replicas) -}}
 {{- if $i }},{{ end }}{{ $name }}-control-{{ $i }}.{{ $name }}-control.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}:7400
 {{- end -}}
 {{- end }}
 
 {{/* Where nodes and proxies find the members. Those that begin with one member also get its Service, which leads to members that are
-added later. Otherwise they would count as down while the first member's pod is replaced. */}}
+added later. Otherwise they would count as down while the first member's pod is replaced. So do those of an added service, whose
+release does not know the number of members. */}}
 {{- define "stead.control" -}}
 {{ include "stead.members" . }}
-{{- if eq (int .Values.control.replicas) 1 -}}
-,{{ include "stead.name" . }}-control.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:7400
+{{- if or (eq (int .Values.control.replicas) 1) (include "stead.addedService" .) -}}
+,{{ include "stead.clusterName" . }}-control.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:7400
 {{- end -}}
 {{- end }}
 
@@ -120,7 +148,7 @@ securityContext:
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile:
     type: RuntimeDefault
-{{- if ne $component "certificates" }}
+{{- if not (has $component (list "certificates" "add")) }}
 topologySpreadConstraints:
   {{- range tuple "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
   - topologyKey: {{ . }}
@@ -159,6 +187,27 @@ readinessProbe:
     fieldRef: {fieldPath: metadata.name}
 {{- end }}
 
+{{/* A container that waits until the cluster has the added service. Call it with (list $ "node-$(POD_NAME)"), the name of the pod's
+certificate. */}}
+{{- define "stead.awaitService" -}}
+{{- $root := index . 0 -}}
+- name: await-service
+  image: {{ include "stead.image" $root }}
+  imagePullPolicy: {{ $root.Values.image.pullPolicy }}
+  command: [/usr/bin/stead]
+  args: [kubernetes, await-service, --service={{ include "stead.addedService" $root }}]
+  env:
+    {{- include "stead.podNameVariable" $root | nindent 4 }}
+    - {name: STEAD_CONTROL, value: "{{ include "stead.control" $root }}"}
+    {{- include "stead.tlsVariables" (list $root (index . 1) "/etc/stead/tls") | nindent 4 }}
+  securityContext:
+    {{- include "stead.containerSecurity" $root | nindent 4 }}
+  {{- if $root.Values.tls.enabled }}
+  volumeMounts:
+    - {name: tls, mountPath: /etc/stead/tls, readOnly: true}
+  {{- end }}
+{{- end }}
+
 {{/* The variables with a process's certificate: call it with (list $ "node-$(POD_NAME)" "/etc/stead/tls"). */}}
 {{- define "stead.tlsVariables" -}}
 {{- $tls := (index . 0).Values.tls -}}
@@ -189,6 +238,9 @@ name, the role, the common name and the component. */}}
       csi.cert-manager.io/issuer-kind: {{ $tls.issuer.kind | default "Issuer" }}
       csi.cert-manager.io/issuer-group: {{ $tls.issuer.group | default "cert-manager.io" }}
       csi.cert-manager.io/organizations: stead-{{ index . 2 }}
+      {{- if and (eq (index . 2) "node") (include "stead.addedService" $root) }}
+      csi.cert-manager.io/organizationalunits: stead-service-{{ include "stead.addedService" $root }}
+      {{- end }}
       csi.cert-manager.io/common-name: {{ index . 3 | quote }}
       csi.cert-manager.io/key-usages: digital signature,client auth,server auth
       csi.cert-manager.io/fs-group: "65532"

@@ -21,7 +21,12 @@ template:
           - certificates
           - --name={{ include "stead.name" . }}
           - --labels=app.kubernetes.io/name=stead,app.kubernetes.io/instance={{ .Release.Name }}
+          {{- with include "stead.addedService" . }}
+          - --service={{ . }}
+          - --cluster={{ include "stead.clusterName" $ }}
+          {{- else }}
           - --members={{ .Values.control.replicas }}
+          {{- end }}
           - --nodes={{ max .Values.nodes.replicas .Values.tls.nodes }}
         securityContext:
           {{- include "stead.containerSecurity" . | nindent 10 }}
@@ -53,7 +58,15 @@ rules:
     verbs: [create]
   - apiGroups: [""]
     resources: [secrets]
+    {{- if include "stead.addedService" . }}
+    resourceNames: [{{ include "stead.clusterName" . }}-ca]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [{{ $prefix }}-node-tls, {{ $prefix }}-operator-tls]
+    {{- else }}
     resourceNames: [{{ $prefix }}-ca, {{ $prefix }}-control-tls, {{ $prefix }}-node-tls, {{ $prefix }}-proxy-tls, {{ $prefix }}-reader-tls]
+    {{- end }}
     verbs: [get, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -1,3 +1,4 @@
+{{- if not (include "stead.addedService" .) -}}
 {{- $name := printf "%s-control" (include "stead.name" .) -}}
 {{- $host := include "stead.podHost" (list . "control") -}}
 apiVersion: v1
@@ -71,19 +72,10 @@ spec:
             - --health-listen=:8089
             - --stop-timeout=30s
             - --log-format=json
-            {{- with .Values.cluster }}
-            {{- if .service }}
-            - --service={{ .service }}
+            {{- with .Values.cluster.service }}
+            - --service={{ . }}
             {{- end }}
-            - --state={{ .state }}
-            {{- if and (eq .state "managed") (ne (toString .replicas) "auto") }}
-            - --replicas={{ .replicas }}
-            {{- end }}
-            - --slots={{ int .slots }}
-            {{- range .keys }}
-            - {{ printf "--keys=%s" . | quote }}
-            {{- end }}
-            {{- end }}
+            {{- include "stead.clusterFlags" . | nindent 12 }}
             {{- if not .Values.tls.enabled }}
             - --insecure
             {{- else if .Values.tls.issuer }}
@@ -143,3 +135,4 @@ spec:
         resources:
           requests:
             storage: {{ .Values.control.storage }}
+{{- end }}

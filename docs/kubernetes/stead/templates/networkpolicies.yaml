@@ -6,7 +6,35 @@
 {{- $withScrapers := concat $admitted ($policy.scrapers | default list) }}
 {{- /* For each component, who reaches all of its ports. */}}
 {{- $components := dict "proxy" $withScrapers }}
-{{- if include "stead.syncedService" . }}
+{{- if include "stead.addedService" . }}
+{{- $cluster := dict "app.kubernetes.io/name" "stead" "app.kubernetes.io/instance" .Values.addTo.release }}
+{{- $components = dict }}
+{{- if not (include "stead.syncedService" .) }}
+{{- $from := $withScrapers }}
+{{- range list "control" "proxy" }}
+{{- $from = append $from (dict "podSelector" (dict "matchLabels" (merge (dict "app.kubernetes.io/component" .) $cluster))) }}
+{{- end }}
+{{- $_ := set $components "node" $from }}
+{{- end }}
+{{- if not (include "stead.staysOpen" .) }}
+# Policies add up, so this one opens the cluster's members to the pods of this release, and closes nothing.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "stead.name" . }}-members
+  labels:
+    {{- include "stead.labels" (list . "add") | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- toYaml (merge (dict "app.kubernetes.io/component" "control") $cluster) | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 7400}]
+      from:
+        {{- toYaml (list $own) | nindent 8 }}
+{{- end }}
+{{- else if include "stead.syncedService" . }}
 {{- $_ := set $components "control" $admitted }}
 {{- else if not (include "stead.staysOpen" .) }}
 {{- $_ := set $components "control" $withScrapers }}

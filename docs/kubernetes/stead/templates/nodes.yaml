@@ -36,6 +36,7 @@
 {{- $keepDeleted := and $perKey (include "stead.keepDeleted" .) -}}
 {{- $idle := and $perKey (include "stead.idle" .) -}}
 {{- $refuseAlarms := include "stead.refuseAlarms" . -}}
+{{- $added := include "stead.addedService" . -}}
 {{- $program := ternary "/opt/stead/stead" "/usr/bin/stead" $own -}}
 apiVersion: v1
 kind: Service
@@ -138,8 +139,13 @@ spec:
       shareProcessNamespace: true # the pod's first process then reaps the orphans of programs
       {{- end }}
       terminationGracePeriodSeconds: {{ add .Values.nodes.drainTimeout 60 }}
-      {{- if $own }}
+      {{- if or $own $added }}
       initContainers:
+      {{- end }}
+      {{- if $added }}
+        {{- include "stead.awaitService" (list . "node-$(POD_NAME)") | nindent 8 }}
+      {{- end }}
+      {{- if $own }}
         - name: program
           image: {{ include "stead.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
@@ -211,6 +217,9 @@ spec:
             # These are also for the preStop hook.
             - {name: STEAD_ID, value: $(POD_NAME)}
             - {name: STEAD_CONTROL, value: "{{ include "stead.control" . }}"}
+            {{- with $added }}
+            - {name: STEAD_SERVICE, value: {{ . | quote }}}
+            {{- end }}
             - name: STEAD_ZONE # empty before Kubernetes 1.35
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}

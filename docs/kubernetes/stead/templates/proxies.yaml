@@ -1,3 +1,4 @@
+{{- if not (include "stead.addedService" .) -}}
 {{- $name := printf "%s-proxy" (include "stead.name" .) -}}
 apiVersion: v1
 kind: Service
@@ -126,3 +127,4 @@ spec:
         - name: pages
           configMap: {name: {{ . | quote }}}
         {{- end }}
+{{- end }}

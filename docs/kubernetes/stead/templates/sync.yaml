@@ -4,7 +4,9 @@
 {{- if or (ne .Values.cluster.state "none") .Values.service.image -}}
 {{- fail "sync.service needs cluster.state none, and takes the place of service.image: Stead cannot move the state of pods that it does not run" -}}
 {{- end -}}
-{{- if and .Values.tls.enabled (not .Values.tls.issuer) -}}
+{{- $added := include "stead.addedService" . -}}
+{{- $operator := ternary (include "stead.name" .) "sync" (not (empty $added)) -}}
+{{- if and .Values.tls.enabled (not .Values.tls.issuer) (not $added) -}}
 {{- fail "sync.service needs tls.enabled false, or a tls.issuer that also gives the Service's pods the certificates of nodes" -}}
 {{- end -}}
 apiVersion: v1
@@ -63,6 +65,10 @@ spec:
       {{- end }}
       serviceAccountName: {{ $name }}
       terminationGracePeriodSeconds: 10
+      {{- if $added }}
+      initContainers:
+        {{- include "stead.awaitService" (list . (printf "operator-%s" $operator)) | nindent 8 }}
+      {{- end }}
       containers:
         - name: stead
           image: {{ include "stead.image" . }}
@@ -73,12 +79,18 @@ spec:
             - sync
             - {{ printf "--kubernetes=%s" $service | quote }}
             - --watch
+            {{- if and .Values.tls.enabled (not .Values.tls.issuer) }}
+            - --plain-http # the Service's pods have no certificates
+            {{- end }}
             {{- range .Values.sync.args }}
             - {{ . | quote }}
             {{- end }}
           env:
             - {name: STEAD_CONTROL, value: "{{ include "stead.control" . }}"}
-            {{- include "stead.tlsVariables" (list . "operator-sync" "/etc/stead/tls") | nindent 12 }}
+            {{- with $added }}
+            - {name: STEAD_SERVICE, value: {{ . | quote }}}
+            {{- end }}
+            {{- include "stead.tlsVariables" (list . (printf "operator-%s" $operator) "/etc/stead/tls") | nindent 12 }}
           resources:
             {{- toYaml .Values.sync.resources | nindent 12 }}
           securityContext:
@@ -87,6 +99,6 @@ spec:
           volumeMounts:
             - {name: tls, mountPath: /etc/stead/tls, readOnly: true}
       volumes:
-        {{- include "stead.tlsVolume" (list . "tls" "operator" "sync" "sync") | nindent 8 }}
+        {{- include "stead.tlsVolume" (list . "tls" "operator" $operator "operator") | nindent 8 }}
       {{- end }}
 {{- end }}

@@ -24,7 +24,7 @@ func Command() *cobra.Command {
 		Args:   cobra.NoArgs,
 		RunE:   func(command *cobra.Command, _ []string) error { return command.Help() },
 	}
-	command.AddCommand(certificatesCommand(), stopNodeCommand(), copyProgramCommand())
+	command.AddCommand(certificatesCommand(), stopNodeCommand(), copyProgramCommand(), addServiceCommand(), awaitServiceCommand())
 	return command
 }
 
@@ -50,6 +50,9 @@ func certificatesCommand() *cobra.Command {
 	flags := command.Flags()
 	flags.StringVar(&release.Name, "name", "stead", "`prefix` of the release's objects")
 	flags.StringToStringVar(&release.Labels, "labels", nil, "`labels` of the Secrets")
+	flags.StringVar(&release.Service, "service", "", "`name` of the service that the release adds to the cluster of another")
+	flags.StringVar(&release.Cluster, "cluster", "", "with --service, `prefix` of the objects of that other release")
+	command.MarkFlagsRequiredTogether("service", "cluster")
 	flags.IntVar(&release.Members, "members", 3, "number of control members")
 	flags.IntVar(&release.Nodes, "nodes", 3, "number of nodes")
 	return command

@@ -36,24 +36,15 @@ type addFlags struct {
 }
 
 func addCommand(o *connection.Flags) *cobra.Command {
-	f := &addFlags{slots: cli.SlotsFlag{Bits: api.SlotBitsDefault}}
 	command := &cobra.Command{
 		Use: "add NAME", Short: "Add a service", Long: addLong, Args: cobra.ExactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: `  stead services add notes --route notes.example.com --keys cookie:user
   stead services add assets --route example.com/assets --stateless
   stead services add images --route example.com/images,img.example.com --cache`,
 	}
-	flags := command.Flags()
-	flags.StringSliceVar(&f.routes, "route", nil, "`routes` whose requests the service gets: HOST, HOST/PATH or /PATH")
-	flags.BoolVar(&f.isStateless, "stateless", false, "the service has no keys and no state, so any node can serve any request")
-	f.state.Add(command)
-	flags.StringSliceVar(&f.keys, "keys", api.KeysDefault, "key `rules`: where a request has its key, tried in order")
-	flags.StringVar(&f.noKey, "no-key", string(api.NoKeyReject), "what to do with requests without a key: reject, any or sticky")
-	flags.Var(&f.slots, "slots", "number of slots, a power of two from 256 to 65536")
-	cli.OmitVariables(flags) // those of the members describe the first service
-	cli.CompleteWords(command, "no-key", string(api.NoKeyReject), string(api.NoKeyAny), string(api.NoKeySticky))
+	read := AddFlags(command)
 	command.RunE = o.Run(func(s *connection.Session, args []string) error {
-		add, err := f.read(command, args[0])
+		add, err := read(args[0])
 		if err != nil {
 			return err
 		}
@@ -67,6 +58,21 @@ func addCommand(o *connection.Flags) *cobra.Command {
 		return printChange(s, added, "added", firstNodeAdvice(o, added.Service))
 	})
 	return command
+}
+
+// AddFlags gives a command the flags of stead services add. It returns a function that reads them.
+func AddFlags(command *cobra.Command) func(name string) (api.ServiceAdd, error) {
+	f := &addFlags{slots: cli.SlotsFlag{Bits: api.SlotBitsDefault}}
+	flags := command.Flags()
+	flags.StringSliceVar(&f.routes, "route", nil, "`routes` whose requests the service gets: HOST, HOST/PATH or /PATH")
+	flags.BoolVar(&f.isStateless, "stateless", false, "the service has no keys and no state, so any node can serve any request")
+	f.state.Add(command)
+	flags.StringSliceVar(&f.keys, "keys", api.KeysDefault, "key `rules`: where a request has its key, tried in order")
+	flags.StringVar(&f.noKey, "no-key", string(api.NoKeyReject), "what to do with requests without a key: reject, any or sticky")
+	flags.Var(&f.slots, "slots", "number of slots, a power of two from 256 to 65536")
+	cli.OmitVariables(flags) // those of the members describe the first service
+	cli.CompleteWords(command, "no-key", string(api.NoKeyReject), string(api.NoKeyAny), string(api.NoKeySticky))
+	return func(name string) (api.ServiceAdd, error) { return f.read(command, name) }
 }
 
 // read returns the request. It has only the flags that were given, because the defaults depend on each other.
