@@ -30,6 +30,8 @@ contents:
   - { src: "${STEAD_FOLDER}/systemd/*.service", dst: /usr/lib/systemd/system/, expand: true }
   # Additions to the units, for some proxies and sidecars.
   - { src: "${STEAD_FOLDER}/systemd/archive.conf", dst: /usr/share/stead/archive.conf, expand: true }
+  - { src: "${STEAD_FOLDER}/systemd/service.conf", dst: /usr/share/stead/service.conf, expand: true }
+  - { src: "${STEAD_FOLDER}/systemd/ports.nft", dst: /usr/share/stead/ports.nft, expand: true }
   - { src: "${STEAD_FOLDER}/systemd/stead-proxy.service.d", dst: /usr/share/stead/stead-proxy.service.d, type: tree, expand: true }
   - { src: "${STEAD_FOLDER}/systemd/stead-sidecar@.service.d", dst: /usr/share/stead/stead-sidecar@.service.d, type: tree, expand: true }
   - { src: "${STEAD_FOLDER}/man/*.1.gz", dst: /usr/share/man/man1/, expand: true }

@@ -27,6 +27,11 @@ func pack(t *testing.T, binary, units, version, path string) {
 	copyFile(t, binary, filepath.Join(content, "stead"))
 	makeDirs(t, filepath.Join(content, "man"), filepath.Join(content, "completions"))
 	makeDirs(t, filepath.Join(content, "systemd/stead-proxy.service.d"), filepath.Join(content, "systemd/stead-sidecar@.service.d")) // earlier versions have none
+	for _, name := range []string{"systemd/service.conf", "systemd/ports.nft"} {
+		if _, err := os.Stat(filepath.Join(content, name)); err != nil { // nor these
+			writeFile(t, filepath.Join(content, name), "")
+		}
+	}
 	for _, name := range []string{"man/stead.1.gz", "completions/stead.bash", "completions/_stead", "completions/stead.fish"} {
 		writeFile(t, filepath.Join(content, name), "")
 	}

@@ -48,7 +48,7 @@ func (f File) Read(ctx context.Context) (decide.Answer, error) {
 		}
 		isSame := changed.Equal(changedBefore) && bytes.Equal(content, before) // the file's time may be from another clock
 		if isSame || time.Since(changed) >= restTime {
-			return parseFile(content)
+			return ParseList(content)
 		}
 		before, changedBefore = content, changed
 		if err := pace.Sleep(ctx, restTime); err != nil {
@@ -85,8 +85,8 @@ func (f File) read() (content []byte, changed time.Time, err error) {
 	return content, info.ModTime(), nil
 }
 
-// parseFile refuses the whole file for one wrong line. Otherwise a mistake would drain that line's node.
-func parseFile(content []byte) (answer decide.Answer, err error) {
+// ParseList reads the content of a File. It refuses the whole file for one wrong line. Otherwise a mistake would drain that line's node.
+func ParseList(content []byte) (answer decide.Answer, err error) {
 	text, err := textfile.Decode(content)
 	if err != nil {
 		return answer, err

@@ -25,9 +25,9 @@ const (
 
 // Options configure Apply.
 type Options struct {
-	Archive           api.ArchiveEnable // the file's section of that name
-	Person            string            // who applies
-	Build             plan.Build        // of this binary
+	ArchiveOf         func(spec.Section) api.ArchiveEnable // reads a section of that name
+	Person            string                               // who applies
+	Build             plan.Build                           // of this binary
 	DryRun            bool
 	RenewCertificates bool                        // also those that are far from their end
 	NewCluster        bool                        // found a cluster although there was one

@@ -81,6 +81,9 @@ func (s *surveyor) chooseIssuer(ctx context.Context) (issuer, error) {
 	}
 	return func(directory string, request pki.Request) ([]plan.File, error) {
 		words := []string{"issue", string(request.Role), request.Name, "--days=" + strconv.Itoa(request.Days)}
+		if request.Service != "" {
+			words = append(words, "--service="+request.Service)
+		}
 		for _, host := range request.Hosts {
 			words = append(words, "--host="+host)
 		}
@@ -116,11 +119,31 @@ func (d *Directory) certify(l *plan.Layout, machines []spec.Machine, issue issue
 	return nil
 }
 
+// certifyAdded gives the layout of each added service the certificates that its machines need.
+func certifyAdded(l *plan.Layout, issue issuer, needs func(*plan.Layout, spec.Machine) bool) error {
+	for _, service := range l.Layouts {
+		service.Certificates = map[string][]plan.File{}
+		for _, m := range service.NodeMachines() {
+			if !needs(service, m) {
+				continue
+			}
+			request := pki.Request{Role: transport.RoleNode, Name: m.Name, Service: service.Name, Hosts: []string{m.Address}, Days: pki.DaysLeafDefault}
+			files, err := issue(service.Directory(), request)
+			if err != nil {
+				return err
+			}
+			files[0].Path, files[1].Path = service.NodeCertificate()+pki.KeySuffix, service.NodeCertificate()+".pem"
+			service.Certificates[m.Name] = files
+		}
+	}
+	return nil
+}
+
 // handOutCertificates issues those of the machines and their roots, and gives each session the visitor's.
 func (s *surveyor) handOutCertificates(ctx context.Context) error {
 	issue, err := s.chooseIssuer(ctx)
 	if err == nil {
-		err = s.dir.certify(s.input.Layout, s.all(), issue)
+		err = cmp.Or(s.dir.certify(s.input.Layout, s.all(), issue), certifyAdded(s.input.Layout, issue, s.input.LacksCertificate))
 	}
 	if err != nil {
 		return err

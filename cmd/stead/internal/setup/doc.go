@@ -16,6 +16,15 @@
 // connection. So only new commands and new connections take another way. Terminals share no ssh connection that has a proxy command: in a
 // process group of its own, that command would be safe from Ctrl-C, but could ask no question.
 //
+// # Several services
+//
+// A service's user, unit, directories and ports follow from its name, and not from its place in the file or from the record. So a change of
+// one service restarts no other, and `stead setup files` needs no machine. The first service keeps the names that it has always had.
+//
+// Users keep files and keys apart, but every user can connect to a loopback port. A network namespace would cut a service off from its
+// machine's addresses, so rules of nftables guard the port behind each sidecar. They keep no state, because tracking connections would
+// burden the proxy. They need a known port, so programs of keys must have networks of their own.
+//
 // # Trials
 //
 // Only a program that worked before can show that a change is wrong. So apply first tries scratch keys in the running cluster, and names

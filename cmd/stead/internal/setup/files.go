@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -15,20 +16,13 @@ import (
 func (d *Directory) WriteFiles(target string, out, warnings io.Writer) error {
 	layout, err := d.layout()
 	if err == nil {
-		err = d.certify(layout, d.Machines, d.issue)
+		err = cmp.Or(d.certify(layout, d.Machines, d.issue), certifyAdded(layout, d.issue, func(*plan.Layout, spec.Machine) bool { return true }))
 	}
 	if err != nil {
 		return err
 	}
 	if err := makePrivateDirectory(target); err != nil {
 		return err
-	}
-	warnOfVariables(warnings, layout)
-	for _, named := range plan.NamedPaths(d.Spec) {
-		fmt.Fprintf(warnings, "warning: if %s is a file or directory, programs need it in the setting shared\n", named)
-	}
-	if _, withheld := layout.UnlistedVariables(); len(withheld) > 0 {
-		fmt.Fprintf(warnings, "warning: programs get these variables only if the setting env lists them: %s\n", strings.Join(withheld, ", "))
 	}
 	text := "On each machine, install the package, copy the files to /, and run:\n  chgrp -R stead /etc/stead && systemctl daemon-reload\n"
 	for _, m := range d.Machines {
@@ -38,16 +32,69 @@ func (d *Directory) WriteFiles(target string, out, warnings io.Writer) error {
 				return err
 			}
 		}
-		text += fmt.Sprintf("%s, for %s:\n  systemctl enable --now --no-block %s\n", filepath.Join(target, m.Name), m.Address, strings.Join(units, " "))
+		text += fmt.Sprintf("%s, for %s:\n%s", filepath.Join(target, m.Name), m.Address, userCommands(layout, m))
+		text += "  systemctl enable --now --no-block " + strings.Join(units, " ") + "\n"
 	}
-	if len(d.Sections[spec.Archive]) > 0 {
-		text += "Then, here:\n  stead archive enable " + plan.Call(layout.ArchiveArguments()...)
+	for _, service := range layout.WithAdded() {
+		warnOfPrograms(warnings, service)
 	}
-	if err := d.renewOperator(false); err != nil {
+	commands, err := clusterCommands(layout, target)
+	if commands != "" {
+		text += "Then, here:\n" + commands
+	}
+	if err := cmp.Or(err, d.renewOperator(false)); err != nil {
 		return err
 	}
 	_, err = io.WriteString(out, text)
 	return err
+}
+
+func warnOfPrograms(warnings io.Writer, l *plan.Layout) {
+	warnOfVariables(warnings, l)
+	for _, named := range plan.NamedPaths(l.Spec) {
+		fmt.Fprintf(warnings, "warning: if %s is a file or directory, programs need it in the setting shared\n", named)
+	}
+	if _, withheld := l.UnlistedVariables(); len(withheld) > 0 {
+		fmt.Fprintf(warnings, "warning: programs get these variables only if the setting env lists them: %s\n", strings.Join(withheld, ", "))
+	}
+}
+
+// userCommands give each added service on a machine its user, and that user its files.
+func userCommands(l *plan.Layout, m spec.Machine) (text string) {
+	for _, service := range l.Layouts {
+		if spec.Includes(service.NodeMachines(), m.Name) {
+			text += fmt.Sprintf("  id %[1]s || useradd --system --user-group --no-create-home --shell /usr/sbin/nologin %[1]s\n"+
+				"  chgrp -R %[1]s %[2]s && chmod 750 %[2]s\n", service.User(), service.Directory())
+		}
+	}
+	return text
+}
+
+// clusterCommands returns what the members must be told. It writes the lists of static nodes to a directory.
+func clusterCommands(l *plan.Layout, target string) (text string, err error) {
+	for _, service := range l.WithAdded() {
+		add := func(words ...string) {
+			if service.IsAdded() {
+				words = append(words, "--service="+service.Name)
+			}
+			text += "  stead " + words[1] + " " + words[2] + " " + plan.Call(words[3:]...)
+		}
+		if service.IsAdded() {
+			text += "  stead services add " + plan.Call(service.AddCommand()[3:]...)
+		}
+		if len(service.Servers) > 0 {
+			list := filepath.Join(target, service.Name+".nodes")
+			err = cmp.Or(err, os.WriteFile(list, []byte(plan.ServerList(service.Spec)), 0o600))
+			add(service.SyncCommand(list)...)
+		}
+		if routes, _ := service.Routes(); len(routes) > 0 {
+			add("stead", "cluster", "set", "routes="+strings.Join(routes, ","))
+		}
+		if len(service.Sections[spec.Archive]) > 0 {
+			add(append([]string{"stead", "archive", "enable"}, service.ArchiveArguments()...)...)
+		}
+	}
+	return text, err
 }
 
 // makePrivateDirectory makes a directory that other users and git do not read.

@@ -67,7 +67,7 @@ func (f *fleet) runAll(ctx context.Context, step plan.Step, scripts []string) (o
 			return "", err
 		}
 		if said := f.sessions[step.Machine].said; step.Warns && said != "" {
-			f.options.say("%s", said)
+			f.options.say("%s", plan.About(step.Service, said))
 		}
 	}
 	return output, nil

@@ -66,12 +66,12 @@ func (d *Directory) makeSecrets(given map[string]string) error {
 	return d.renewOperator(true)
 }
 
-// SecretFiles returns the files in the SecretsDir of a directory, or of a stead.toml, except the one that is meant for the service.
+// SecretFiles returns the files in the SecretsDir of a directory, or of a stead.toml, except those that are meant for the services.
 func SecretFiles(path string) (files []string) {
 	d := newDirectory(path)
 	entries, _ := os.ReadDir(d.secret("")) // there may be none
 	for _, entry := range entries {
-		if entry.Name() != VariablesName {
+		if !strings.HasSuffix("."+entry.Name(), "."+VariablesName) {
 			files = append(files, d.secret(entry.Name()))
 		}
 	}
@@ -80,17 +80,7 @@ func SecretFiles(path string) (files []string) {
 
 // borrow takes the secrets that this directory lacks from a machine of the cluster, which has all except the root's key.
 func (s *surveyor) borrow(ctx context.Context) error {
-	there := map[string]string{
-		s.dir.secret(pki.CAName): plan.CAPath, s.dir.secret(sealKeyName): plan.SealKeyPath,
-		s.dir.secret(archiveKeyName): plan.ArchiveKeyPath, s.dir.secret(VariablesName): plan.VariablesPath,
-	}
-	for name, section := range s.dir.Sections {
-		for _, setting := range section {
-			if path := s.dir.Path(setting.Get()); setting.IsCopied && filepath.Dir(path) == s.dir.secret("") {
-				there[path] = plan.CopyPath(name, setting.Name)
-			}
-		}
-	}
+	there := s.dir.secretPaths()
 	s.dir.borrowed = map[string]string{}
 	for _, m := range s.dir.Machines {
 		maps.DeleteFunc(there, func(here, _ string) bool { _, err := s.dir.read(here); return !errors.Is(err, fs.ErrNotExist) })
@@ -112,6 +102,24 @@ func (s *surveyor) borrow(ctx context.Context) error {
 	return nil
 }
 
+// secretPaths returns where the machines have the secrets, by their paths here.
+func (d *Directory) secretPaths() map[string]string {
+	there := map[string]string{d.secret(pki.CAName): plan.CAPath, d.secret(sealKeyName): plan.SealKeyPath}
+	for _, service := range d.Services() {
+		l := plan.Layout{Spec: service}
+		there[d.secret(l.SecretName(archiveKeyName))] = l.Path(plan.ArchiveKeyPath)
+		there[d.secret(l.SecretName(VariablesName))] = l.Path(plan.VariablesPath)
+		for name, section := range service.Sections {
+			for _, setting := range section {
+				if path := d.Path(setting.Get()); setting.IsCopied && filepath.Dir(path) == d.secret("") {
+					there[path] = cmp.Or(there[path], l.CopyPath(name, setting.Name)) // a service that is new has no copy yet
+				}
+			}
+		}
+	}
+	return there
+}
+
 // read returns a secret, or a file that a setting names.
 func (d *Directory) read(path string) ([]byte, error) {
 	if content, isBorrowed := d.borrowed[path]; isBorrowed {
@@ -130,7 +138,28 @@ func (d *Directory) layout() (*plan.Layout, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w; restore %s from your copy, or see docs/operating/security.md", err, SecretsDir)
 	}
-	return l, cmp.Or(d.readVariables(l), d.readCopies(l))
+	if err := cmp.Or(d.readVariables(l), d.readCopies(l)); err != nil {
+		return nil, err
+	}
+	for _, service := range d.Added {
+		added := &plan.Layout{Spec: service, CA: l.CA, Copies: map[string]string{}}
+		if err := d.readAdded(added); err != nil {
+			return nil, err
+		}
+		l.Layouts = append(l.Layouts, added)
+	}
+	return l, nil
+}
+
+// readAdded reads the files of an added service.
+func (d *Directory) readAdded(l *plan.Layout) (err error) {
+	if name := l.SecretName(archiveKeyName); len(l.Sections[spec.Archive]) > 0 {
+		if err := d.readSecret(name, &l.ArchiveKey); err != nil {
+			return fmt.Errorf("%w; for a new archive, run stead archive keygen %s and keep a copy elsewhere; otherwise restore it from your copy", err, d.secret(name))
+		}
+	}
+	l.Servers, err = serversOf(l.Spec)
+	return cmp.Or(err, d.readVariables(l), d.readCopies(l))
 }
 
 func (d *Directory) readSecret(name string, text *string) error {
@@ -145,24 +174,25 @@ func (d *Directory) readSecret(name string, text *string) error {
 }
 
 func (d *Directory) readVariables(l *plan.Layout) error {
-	if err := d.readSecret(VariablesName, &l.Variables); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	file := l.SecretName(VariablesName)
+	if err := d.readSecret(file, &l.Variables); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	variables, err := plan.ParseVariables(l.Variables)
-	if _, isBorrowed := d.borrowed[d.secret(VariablesName)]; err != nil && !isBorrowed {
-		return fmt.Errorf("%s: %w", d.secret(VariablesName), err)
+	if _, isBorrowed := d.borrowed[d.secret(file)]; err != nil && !isBorrowed {
+		return fmt.Errorf("%s: %w", d.secret(file), err)
 	}
-	passed := d.Sections[spec.Node].Find("env")
+	passed := l.Sections[spec.Node].Find("env")
 	for _, name := range passed.Values {
 		if _, isSet := variables[name]; !isSet && !strings.Contains(name, "=") {
-			return spec.Mistake(passed.Line, "env: %s has no line %s=VALUE", d.secret(VariablesName), name)
+			return spec.Mistake(passed.Line, "env: %s has no line %s=VALUE", d.secret(file), name)
 		}
 	}
 	return nil
 }
 
 func (d *Directory) readCopies(l *plan.Layout) error {
-	for _, section := range d.Sections {
+	for _, section := range l.Sections {
 		for _, setting := range section {
 			if !setting.IsCopied {
 				continue

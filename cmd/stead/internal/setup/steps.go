@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
@@ -14,14 +13,14 @@ import (
 
 // followPlan stops at the first step that fails.
 func (a *applier) followPlan(ctx context.Context, p plan.Plan) error {
-	survey := sync.OnceValues(func() (string, error) { return a.listWorking(ctx, p.Survey) })
+	surveyed := map[*plan.Step]string{}
 	advice := "the same command continues from here"
 	if len(p.Untried) > 0 {
 		advice = "new since the last apply that ended well: " + strings.Join(p.Untried, ", ") + "\n" + advice
 	}
 	for i, step := range p.Steps {
 		a.options.say("[%d/%d] %s", i+1, len(p.Steps), step.Title)
-		if err := a.follow(ctx, step, survey); err != nil {
+		if err := a.follow(ctx, step, surveyed); err != nil {
 			return fmt.Errorf("stopped at step %d (%s): %w\n%s", i+1, step.Title, err, advice)
 		}
 	}
@@ -39,7 +38,8 @@ func (a *applier) listWorking(ctx context.Context, survey plan.Step) (string, er
 	return "", a.options.Confirm("Go on without a trial?")
 }
 
-func (a *applier) follow(ctx context.Context, step plan.Step, survey func() (string, error)) error {
+// follow runs a step. surveyed has the output of each survey that has run.
+func (a *applier) follow(ctx context.Context, step plan.Step, surveyed map[*plan.Step]string) error {
 	if step.Deploy != nil {
 		return a.options.Deploy(step.Deploy)
 	}
@@ -49,12 +49,15 @@ func (a *applier) follow(ctx context.Context, step plan.Step, survey func() (str
 	if err := a.drain(ctx, step); err != nil {
 		return err
 	}
-	if step.NeedsSurvey {
-		working, err := survey()
-		if err != nil {
-			return err
+	if step.Survey != nil {
+		if _, hasRun := surveyed[step.Survey]; !hasRun {
+			working, err := a.listWorking(ctx, *step.Survey)
+			if err != nil {
+				return err
+			}
+			surveyed[step.Survey] = working
 		}
-		step.Input = []byte(working)
+		step.Input = []byte(surveyed[step.Survey])
 	}
 	if _, err := a.fleet.runAll(ctx, step, step.Scripts); err != nil {
 		return a.undo(ctx, step, err)

@@ -33,7 +33,7 @@ func (s *surveyor) all() []spec.Machine { return slices.Concat(s.dir.Machines, s
 // have left the file, what was applied last, and the secrets that a clone lacks.
 func (s *surveyor) survey(ctx context.Context) (err error) {
 	s.input = plan.Input{
-		Layout: &plan.Layout{Spec: s.dir.Spec}, Archive: s.options.Archive, Renews: s.options.RenewCertificates, Recovers: s.options.Recover,
+		Layout: &plan.Layout{Spec: s.dir.Spec}, Renews: s.options.RenewCertificates, Recovers: s.options.Recover,
 		Person: s.options.Person, Now: time.Now(), Modified: s.dir.modified, Facts: map[string]*plan.Facts{}, Packages: map[string]plan.Package{},
 		DrainTimeout: s.options.DrainTimeout,
 	}
@@ -58,7 +58,7 @@ func (s *surveyor) survey(ctx context.Context) (err error) {
 	if err := s.connectLeaving(ctx); err != nil {
 		return err
 	}
-	if err := cmp.Or(s.readArchiveKey(), s.readPackages()); err != nil {
+	if err := cmp.Or(s.readArchives(), s.readPackages()); err != nil {
 		return err
 	}
 	if err := s.describePackages(ctx); err != nil {
@@ -71,7 +71,9 @@ func (s *surveyor) survey(ctx context.Context) (err error) {
 		return err
 	}
 	s.input.IsClone = !s.dir.hasRootKey()
-	warnOfVariables(s.options.Stderr, s.input.Layout)
+	for _, l := range s.input.WithAdded() {
+		warnOfVariables(s.options.Stderr, l)
+	}
 	return s.handOutCertificates(ctx)
 }
 
@@ -136,21 +138,24 @@ func (s *surveyor) connect(ctx context.Context, m spec.Machine) error {
 	return err
 }
 
-func (s *surveyor) readArchiveKey() error {
-	if s.options.Archive.URL == "" {
-		return nil
+// readArchives reads the settings and the key of each service's archive.
+func (s *surveyor) readArchives() error {
+	for _, l := range s.input.WithAdded() {
+		if len(l.Sections[spec.Archive]) == 0 {
+			continue
+		}
+		key, err := archive.ParseKey(l.ArchiveKey)
+		if err != nil {
+			return fmt.Errorf("cannot read %s: %w", s.dir.secret(l.SecretName(archiveKeyName)), err)
+		}
+		l.Archive, l.ArchiveKeyIDs = s.options.ArchiveOf(l.Sections[spec.Archive]), key.IDs()
 	}
-	key, err := archive.ParseKey(s.input.ArchiveKey)
-	if err != nil {
-		return fmt.Errorf("cannot read %s: %w", s.dir.secret(archiveKeyName), err)
-	}
-	s.input.ArchiveKeyIDs = key.IDs()
 	return nil
 }
 
 func (s *surveyor) askMachine(ctx context.Context, m spec.Machine) (*plan.Facts, error) {
 	sent := time.Now()
-	output, err := s.fleet.run(ctx, m.Name, s.input.FactsScript(), nil)
+	output, err := s.fleet.run(ctx, m.Name, s.input.FactsScript(m), nil)
 	return plan.ParseFacts(output, sent, time.Now()), err
 }
 
@@ -195,16 +200,30 @@ func (s *surveyor) makePlan(ctx context.Context) (_ plan.Plan, err error) {
 func (s *surveyor) askCluster(ctx context.Context) (*plan.Cluster, error) {
 	members := slices.DeleteFunc(s.all(), func(m spec.Machine) bool { return !s.input.Facts[m.Name].HasMember() })
 	for _, m := range members {
-		output, err := s.fleet.run(ctx, m.Name, plan.Ask(members, "cluster"), nil)
+		c, err := s.askServices(ctx, m, members)
 		if exitCode(err) != 0 {
 			s.options.say("%s: %s", m.Name, gist(err))
 			continue
-		}
-		c, parts := &plan.Cluster{}, json.NewDecoder(strings.NewReader(output))
-		if err = cmp.Or(err, parts.Decode(&c.Cluster), parts.Decode(&c.NodeList), parts.Decode(&c.MemberList), parts.Decode(&c.Archive)); err != nil {
+		} else if err != nil {
 			return nil, fmt.Errorf("cannot ask the cluster from %s: %w", m.Name, err)
 		}
 		return c, nil
 	}
 	return nil, nil
+}
+
+// askServices has a machine ask about the first service, and about those of the file that the cluster has.
+func (s *surveyor) askServices(ctx context.Context, m spec.Machine, members []spec.Machine) (*plan.Cluster, error) {
+	ask := func(service string) (*plan.Cluster, error) {
+		output, err := s.fleet.run(ctx, m.Name, plan.Choose(service)+plan.Ask(members, "cluster"), nil)
+		c, parts := &plan.Cluster{Added: map[string]*plan.Cluster{}}, json.NewDecoder(strings.NewReader(output))
+		return c, cmp.Or(err, parts.Decode(&c.Cluster), parts.Decode(&c.NodeList), parts.Decode(&c.MemberList), parts.Decode(&c.Archive))
+	}
+	first, err := ask("")
+	for _, added := range s.dir.Added {
+		if err == nil && added.Name != first.Settings.Service && slices.Contains(first.Services, added.Name) {
+			first.Added[added.Name], err = ask(added.Name)
+		}
+	}
+	return first, err
 }

@@ -19,7 +19,7 @@ func warnOfVariables(out io.Writer, l *plan.Layout) {
 		if err != nil {
 			continue // readVariables reports it
 		}
-		place := fmt.Sprintf("%s:%d", plan.VariablesFile, a.Line)
+		place := fmt.Sprintf("%s:%d", l.VariablesFile(), a.Line)
 		if !isSameInDotEnv(a) {
 			fmt.Fprintf(out, "warning: %s: systemd reads %s differently from --env-file: it keeps comments and \\n as text; "+
 				"put the value in single quotes with real line breaks, and comments on their own lines\n", place, a.Name)

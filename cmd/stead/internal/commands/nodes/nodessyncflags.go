@@ -59,6 +59,20 @@ func (f *syncFlags) add(command *cobra.Command) {
 	cli.CompleteWords(command, "check", "tcp", "grpc")
 }
 
+// StaticFlags returns the flags of stead nodes sync that describe servers, and a function that checks their values.
+func StaticFlags() (flags *pflag.FlagSet, validate func() error) {
+	f := &syncFlags{}
+	f.add(&cobra.Command{})
+	flags = pflag.NewFlagSet("", pflag.ContinueOnError)
+	for _, name := range []string{"check", "on-down", "h2c", "plain-http"} {
+		flags.AddFlag(f.set.Lookup(name))
+	}
+	return flags, func() error {
+		_, err := f.rules()
+		return err
+	}
+}
+
 func (f *syncFlags) rules() (rules decide.Rules, err error) {
 	switch {
 	case f.confirmLoss && f.watch:

@@ -63,7 +63,12 @@ Unless you give --yes, the command asks before it
   - continues without a trial, because the cluster cannot serve a scratch key;
   - undoes an earlier apply: a setting, variable or package returns to a former value, or comes from an older file;
   - removes a variable that another person has set, or any variable in a colleague's clone;
-  - installs a build that is not newer, by version, level or time of commit.
+  - installs a build that is not newer, by version, level or time of commit;
+  - raises the cluster's level for services or routes, which ends the way back to the earlier release.
+
+Each table [services.NAME] is a further service. The command adds it, starts its nodes or registers its static ones, and then
+gives it its routes. It restarts no process of a service that has not changed. It removes no service: if a table is gone, it
+changes nothing, and says what to do.
 
 Without --new-cluster, it refuses to found a cluster if the bucket contains an archive.`
 
@@ -126,7 +131,7 @@ func applySetup(command *cobra.Command, options setup.Options) error {
 	options.Deploy = func(flags []string) error {
 		return programs.DeployAsDefault(command, directory.Path("."), flags)
 	}
-	options.Archive = archiveOf(directory.Sections[spec.Archive])
+	options.ArchiveOf = archiveOf
 	return directory.Apply(command.Context(), options)
 }
 
@@ -163,13 +168,18 @@ func openSetup() (*setup.Directory, error) {
 	return directory, CheckSpec(directory.Spec)
 }
 
-// checkCredentials checks the form of the bucket's credentials, if they are on this computer.
+// checkCredentials checks the form of the buckets' credentials, if they are on this computer.
 func checkCredentials(directory *setup.Directory) error {
-	file := directory.Sections[spec.Node].Find("archive-credentials-file")
-	if !file.IsCopied || !cli.IsFile(directory.Path(file.Get())) { // the machines may have them
-		return nil
+	for _, service := range directory.Services() {
+		file := service.Sections[spec.Node].Find("archive-credentials-file")
+		if !file.IsCopied || !cli.IsFile(directory.Path(file.Get())) { // the machines may have them
+			continue
+		}
+		if err := (bucket.Options{CredentialsFile: directory.Path(file.Values[0])}).CheckCredentials(); err != nil {
+			return err
+		}
 	}
-	return bucket.Options{CredentialsFile: directory.Path(file.Values[0])}.CheckCredentials()
+	return nil
 }
 
 // archiveOf reads a section that CheckSpec has accepted. What it does not set is zero.

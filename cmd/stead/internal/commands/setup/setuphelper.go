@@ -68,7 +68,7 @@ func recoverNodes(o *connection.Flags, s *connection.Session, args []string) err
 		return err
 	}
 	defer closeResolver()
-	config.RecordDir = plan.SnapshotsDir
+	config.RecordDir = plan.RecoveryDir(os.Getenv("STEAD_SERVICE")) // as plan.Choose has set it
 	var filled backup.Rebuilt
 	switch {
 	case args[0] == "give-up" && len(args) > 1:

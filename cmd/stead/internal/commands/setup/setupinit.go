@@ -173,21 +173,8 @@ func (f *setupInitFlags) readSections(flags *pflag.FlagSet) error {
 	if len(f.spec.Sections[spec.Image]) > 0 {
 		f.readImage()
 	}
-	if f.spec.Sections[spec.Node].IsOn("per-key") {
-		f.setDefault(spec.Node, "keep-deleted", service.KeepDeletedNew)
-		f.setDefault(spec.Node, "idle", service.IdleNew)
-		f.setDefaultNetwork()
-	}
+	setNodeDefaults(&f.spec)
 	return nil
-}
-
-// setDefaultNetwork gives programs networks of their own, unless a flag asks for another isolation. The setting is in the file, so that
-// existing clusters keep their network.
-func (f *setupInitFlags) setDefaultNetwork() {
-	node := f.spec.Sections[spec.Node]
-	if !slices.ContainsFunc([]string{"confine", "more-ports", "no-isolation"}, node.IsOn) && node.Get("sandbox") != "false" {
-		f.setDefault(spec.Node, "own-network", "true")
-	}
 }
 
 // readImage makes the nodes fit for an image, to which the command then belongs.

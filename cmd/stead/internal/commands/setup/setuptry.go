@@ -40,6 +40,8 @@ type scratchKeys struct {
 	proxy   trial.Proxy
 }
 
+var errNoRoute = errors.New("no route leads a request with a new key to the service")
+
 // noResponse is the error of a scratch key that was created, and has not responded.
 type noResponse struct {
 	error
@@ -70,6 +72,9 @@ func (k scratchKeys) tryNew() error {
 	switch {
 	case releasecall.IsNoProgram(err):
 		k.session.Out.Say("%s: no scratch key is tried, because new keys get no program yet", k.node)
+		return nil
+	case errors.Is(err, errNoRoute):
+		k.session.Out.Say("%s: no scratch key is tried, because %v", k.node, err)
 		return nil
 	case err == nil:
 		k.session.Out.Say("%s: a scratch key on node %s responds through the proxy, with %d", k.node, response.Node, response.Status)
@@ -137,11 +142,10 @@ func (k scratchKeys) try(creation slotclient.Request) (response trial.Response, 
 	if err != nil {
 		return response, err
 	}
-	rules, problem := view.Settings.KeyRules()
-	if problem != nil {
-		return response, problem
+	key, request, err := k.aim(view, cluster.Cluster)
+	if err != nil {
+		return response, err
 	}
-	key := scratchKey(view, k.node, rules[0])
 	hasPrograms := slices.ContainsFunc(cluster.Kinds, func(kind api.Kind) bool { return strings.HasPrefix(string(kind), "per-key") })
 	if hasPrograms {
 		if _, err := k.keys.Change(ctx, creation, []byte(key)); err != nil {
@@ -151,7 +155,7 @@ func (k scratchKeys) try(creation slotclient.Request) (response trial.Response, 
 	if view.Settings.State == api.StateManaged {
 		defer func() { err = errors.Join(err, deleteScratchKey(k.session, key, hasPrograms)) }()
 	}
-	response, err = k.proxy.Ask(ctx, rules[0], key)
+	response, err = k.proxy.Ask(ctx, request)
 	if err == nil && response.Problem != nil && (hasPrograms || response.Status >= http.StatusInternalServerError) {
 		err = fmt.Errorf("the proxy responds with %d: %w", response.Status, response.Problem)
 	}
@@ -160,6 +164,28 @@ func (k scratchKeys) try(creation slotclient.Request) (response trial.Response, 
 		return response, noResponse{err, log.Lines}
 	}
 	return response, nil
+}
+
+// aim returns a new key, and a request with it that the routes lead to the service.
+func (k scratchKeys) aim(view *ring.View, service api.ClusterID) (key string, request trial.Request, err error) {
+	rules := []api.KeyRule{{}}
+	if !view.Settings.IsStateless() {
+		var problem *api.Problem
+		if rules, problem = view.Settings.KeyRules(); problem != nil {
+			return "", request, problem
+		}
+	}
+	services, err := k.session.Client.Services(k.session.Context())
+	if err != nil {
+		return "", request, err
+	}
+	for _, rule := range rules {
+		key = scratchKey(view, k.node, rule)
+		if request, isPossible := trial.NewRequest(rule, key).Aim(services, service); isPossible {
+			return key, request, nil
+		}
+	}
+	return "", request, errNoRoute
 }
 
 // scratchKey returns a name that no tenant has, on a node if that serves any slot.

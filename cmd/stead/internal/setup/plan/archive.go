@@ -22,11 +22,14 @@ func (in *Input) archiveDiffers() bool {
 // checkBucket tries a new bucket or new credentials from a machine, before any process gets them. It also keeps an empty cluster from taking
 // the place of a lost one unnoticed.
 func (p *planner) checkBucket() {
-	m, node := p.plan.Members[0], p.in.Sections[spec.Node]
+	if p.in.Archive.URL == "" {
+		return
+	}
+	m, node := append(filter(p.plan.Members, p.in.runsOn), p.in.NodeMachines()...)[0], p.in.Sections[spec.Node]
 	_, copies := p.in.section(spec.Node, atOnce)
 	areNew := slices.ContainsFunc(copies, func(file File) bool { return !p.in.Facts[m.Name].hasFile(file) })
 	function := "try_bucket"
-	if p.in.Cluster == nil && !p.in.Rebuilds && p.in.Archive.URL != "" {
+	if p.in.isNew() && !p.in.Rebuilds {
 		function = "try_empty_bucket"
 	} else if !strings.HasPrefix(p.in.Archive.URL, "s3:") || !p.in.archiveDiffers() && !areNew {
 		return

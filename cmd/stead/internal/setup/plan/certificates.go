@@ -53,6 +53,25 @@ func (i *installer) renewCertificates() {
 	}
 }
 
+// LacksCertificate reports whether a machine needs a new certificate for the node of an added service.
+func (in *Input) LacksCertificate(service *Layout, m spec.Machine) bool {
+	f, name, end := in.Facts[m.Name], service.NodeCertificate(), in.Now.Add(RenewBefore)
+	isValid := f.isValidAt(File{Path: name + ".pem"}, end) && f.isValidAt(File{Path: name + "-key.pem"}, end)
+	isOfOtherCA := !f.hasFile(File{Path: service.Directory() + "/ca.pem", Content: service.CA})
+	return !isValid || isOfOtherCA || in.Renews || f.hasMoved(m) || f.has("pending", certificateMark(service))
+}
+
+func certificateMark(service *Layout) string { return "certificates-" + service.Name }
+
+// certifyNodes gives the nodes of an added service the certificates that they lack.
+func (p *planner) certifyNodes() {
+	for _, m := range p.in.NodeMachines() {
+		if files := p.in.Facts[m.Name].write(p.in.Certificates[m.Name]); len(files) > 0 {
+			p.plan.add(m, "write the node's certificate", Call("mark", certificateMark(p.in.Layout))+Put(files)+Call("unmark", certificateMark(p.in.Layout)))
+		}
+	}
+}
+
 // certify replaces all of a machine's certificates if those of its processes need it. Otherwise it adds the others where they are missing.
 func (i *installer) certify(m spec.Machine) {
 	f, fresh := i.in.Facts[m.Name], i.in.Certificates[m.Name]

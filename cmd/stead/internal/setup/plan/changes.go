@@ -13,8 +13,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 )
 
-// VariablesFile is the file beside stead.toml that has the service's variables.
-const VariablesFile = "stead-secrets/service.env"
+const secretsDir = "stead-secrets/"
 
 const (
 	// Limit (cluster): the former values of one setting by which stead setup apply notices that it would undo an earlier apply.
@@ -45,64 +44,16 @@ func (s Settings) Completed() Settings {
 	return s
 }
 
-// wish is a setting as the directory has it.
-type wish struct {
-	value string
-	file  string // beside stead.toml, that has the value; empty: none
-}
-
-func (in *Input) wishes() map[string]wish {
-	wishes := map[string]wish{}
-	if len(in.Command) > 0 {
-		wishes["[node] command"] = wish{fmt.Sprintf("%q", in.Command), spec.FileName}
-	}
-	for name, section := range in.Sections {
-		for _, s := range section {
-			w := wish{cmp.Or(s.Get(), `""`), spec.FileName}
-			if s.IsCopied {
-				w = wish{shortDigest(in.Copies[s.Get()]), s.Get()}
-			}
-			wishes["["+name+"] "+s.Name] = w
-		}
-	}
-	for _, m := range in.Machines {
-		wishes["machine "+m.Name] = wish{strings.TrimSpace(m.Address + " " + m.Zone), spec.FileName}
-		wishes[packageFor(in.Facts[m.Name])] = wish{value: shortDigest(in.Packages[m.Name].Digest)}
-		if in.Sections[spec.Node].IsOn("per-key") {
-			resolved := in.resolve(m)
-			wishes[confineOn(m.Name)] = wish{value: strconv.FormatBool(resolved.confines)}
-			wishes["shared on "+m.Name] = wish{value: strings.Join(resolved.shared, ",")}
-		}
-	}
-	if in.ArchiveKey != "" {
-		wishes["archive.key"] = wish{shortDigest(in.ArchiveKey), "stead-secrets/archive.key"}
-	}
-	maps.Copy(wishes, variableWishes(in.Variables))
-	return wishes
-}
-
-func confineOn(machine string) string { return "confine on " + machine }
-
-func packageFor(f *Facts) string { return "package for " + f.Architecture() }
-
-func variableWishes(text string) map[string]wish {
-	wishes := map[string]wish{}
-	variables, _ := ParseVariables(text)
-	for name, value := range variables {
-		wishes["variable "+name] = wish{shortDigest(value), VariablesFile}
-	}
-	return wishes
-}
-
 func shortDigest(text string) string {
 	return digestMark + Digest([]byte(text))[:digestLength]
 }
 
 // history compares the settings that the directory wishes with those that were applied, and gives a plan the differences.
 type history struct {
-	in     *Input
-	plan   *Plan
-	wishes map[string]wish
+	in      *Input
+	plan    *Plan
+	wishes  map[string]wish
+	dropped []string // see Input.dropped
 }
 
 // baseline stands for the record of a cluster that has none: a new one, or one of an earlier release. Of that, the machines have only the
@@ -119,9 +70,9 @@ func (h *history) baseline() Settings {
 	}
 	for _, m := range h.in.Machines {
 		if text, isKept := h.in.Facts[m.Name].Kept(VariablesPath); isKept {
-			maps.DeleteFunc(settings, func(name string, _ Applied) bool { return h.wishes[name].file == VariablesFile })
+			maps.DeleteFunc(settings, func(name string, _ Applied) bool { return h.wishes[name].file == h.in.VariablesFile() })
 			written, _ := strconv.ParseInt(h.in.Facts[m.Name].get("variables-written"), 10, 64)
-			for name, w := range variableWishes(text) {
+			for name, w := range h.in.variableWishes(text) {
 				settings[name] = Applied{Value: w.value, Time: time.Unix(written, 0)}
 			}
 			if passed, _ := h.in.UnlistedVariables(); len(passed) > 0 {
@@ -140,10 +91,11 @@ func (h *history) listChanges() {
 	if len(h.plan.Settings) == 0 {
 		h.plan.Settings = h.baseline()
 	}
+	h.forgetDropped()
 	names := slices.Concat(slices.Collect(maps.Keys(h.wishes)), slices.Collect(maps.Keys(h.plan.Settings)))
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		was, w := h.plan.Settings[name], h.wishes[name]
-		if was.Value == w.value {
+		if was.Value == w.value || h.isOfDropped(name) {
 			continue
 		}
 		text := name + ": " + describeChange(was.Value, w.value)
@@ -160,21 +112,34 @@ func (h *history) listChanges() {
 	}
 }
 
+// isOfDropped reports whether a setting belongs to a service that has left the file.
+func (h *history) isOfDropped(name string) bool {
+	return slices.ContainsFunc(h.dropped, func(service string) bool {
+		table := "[services." + service
+		return name == serviceWish+service || strings.HasSuffix(name, ofService+service) || strings.HasPrefix(name, table+"]") || strings.HasPrefix(name, table+".")
+	})
+}
+
+// forgetDropped deletes these settings once the members say that the service has ended. A later one with its name then undoes nothing.
+func (h *history) forgetDropped() {
+	if h.in.Cluster == nil || h.in.Recovers {
+		return
+	}
+	maps.DeleteFunc(h.plan.Settings, func(name string, _ Applied) bool { return h.isOfDropped(name) })
+	for _, service := range h.dropped {
+		h.plan.Changes = append(h.plan.Changes, serviceWish+service+": is removed")
+	}
+}
+
 // listUntried names the settings that differ from the last apply that has ended well, with their lines.
 func (h *history) listUntried() {
-	lines := map[string]int{"[node] command": h.in.CommandLine}
-	for name, section := range h.in.Sections {
-		for _, s := range section {
-			lines["["+name+"] "+s.Name] = s.Line
-		}
-	}
 	for _, name := range slices.Sorted(maps.Keys(h.plan.Settings)) {
 		s := h.plan.Settings[name]
 		if !s.Trying || len(s.Former) == 0 || s.Former[len(s.Former)-1] == shortDigest(s.Value) {
 			continue
 		}
-		if lines[name] > 0 {
-			name = fmt.Sprintf("%s (%s:%d)", name, spec.FileName, lines[name])
+		if line := h.wishes[name].line; line > 0 {
+			name = fmt.Sprintf("%s (%s:%d)", name, spec.FileName, line)
 		}
 		h.plan.Untried = append(h.plan.Untried, name)
 	}
@@ -192,7 +157,8 @@ func (h *history) undoes(name string, was Applied, w wish) bool {
 		if was.By != h.in.Person || h.in.IsClone { // git does not pass that file on, so a new one may lack what others have set
 			return true
 		}
-		w.file = VariablesFile
+		_, service, _ := strings.Cut(name, ofService)
+		w.file = (&Layout{Spec: &spec.Spec{Name: service}}).VariablesFile()
 	case w.value == "":
 		w.file = spec.FileName
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/stead-io/stead/api"
@@ -39,9 +40,13 @@ func (in *Input) checkIdentity() error {
 // checkSettings refuses changes that are impossible or would leave state behind.
 func (in *Input) checkSettings() error {
 	c, control := in.Cluster, with(in.Sections[spec.Control], "state", string(in.State()))
-	for _, name := range fixedSettings {
+	origin := "the cluster was founded"
+	if in.IsAdded() {
+		origin, control = "the service was added", with(control, "stateless", strconv.FormatBool(in.IsStateless()))
+	}
+	for _, name := range append([]string{"stateless"}, fixedSettings...) {
 		if is := settingsOf(c)[name]; control.Has(name) && control.Get(name) != is {
-			return spec.Mistake(control.Find(name).Line, "%s is %s since the cluster was founded, and cannot become %s", name, is, control.Get(name))
+			return spec.Mistake(cmp.Or(control.Find(name).Line, in.Line), "%s is %s since %s, and cannot become %s", name, is, origin, control.Get(name))
 		}
 	}
 	next := c.Settings
@@ -55,7 +60,7 @@ func (in *Input) checkSettings() error {
 			"first run: stead cluster set --force %s", strings.TrimSpace(Call("keys="+keys, "no-key="+string(next.NoKey))))
 	}
 	for _, node := range c.NodeList.Nodes { // the cluster's own kind may be from a change that has failed
-		if kind := node.Kind(); kind != "" && !in.Kind().Serves(kind) {
+		if kind := node.Kind(); kind != "" && !in.IsStatic() && !in.Kind().Serves(kind) {
 			return fmt.Errorf("the nodes are of kind %s, whose state %s does not serve: see stead help kinds", kind, in.Kind())
 		}
 	}
@@ -70,7 +75,7 @@ func (in *Input) checkArchive() error {
 	case wanted.URL != is.URL:
 		return fmt.Errorf("the cluster archives to %s, but %s does not say so; to end that archive, first run: stead archive disable", is.URL, spec.FileName)
 	case !slices.Contains(in.ArchiveKeyIDs, is.KeyID) || is.OldKeyID != "" && !slices.Contains(in.ArchiveKeyIDs, is.OldKeyID):
-		return fmt.Errorf("archive.key lacks a key that the archive needs: copy it back from %s on a machine", ArchiveKeyPath)
+		return fmt.Errorf("%s lacks a key that the archive needs: copy it back from %s on a machine", in.SecretName("archive.key"), in.Path(ArchiveKeyPath))
 	case wanted.Keep != 0 && wanted.Keep < is.Keep:
 		keep := in.Sections[spec.Archive].Find("keep")
 		return spec.Mistake(keep.Line, "a shorter keep deletes history; if you mean it, first run: stead archive enable %s --keep %s", is.URL, keep.Values[0])
@@ -92,7 +97,7 @@ func (in *Input) checkProcesses() error {
 		case !spec.Includes(in.Machines, name) && !spec.Includes(in.Leaving, name):
 			return fmt.Errorf("the cluster has a node or member %s, which was never applied: add its machine to %s, "+
 				"or remove it with stead nodes and stead members", name, spec.FileName)
-		case in.Cluster.isUp(name) && !f.hasNode(name) || in.Cluster.isAlive(name) && !f.HasMember():
+		case in.Cluster.isUp(name) && !in.hasNode(name) || in.Cluster.isAlive(name) && !f.HasMember():
 			return fmt.Errorf("%s still runs in the cluster, but ssh does not lead to it: repair its login, or switch it off; "+
 				"a machine that replaces it needs another name", name)
 		case in.hasLostNode(name) && waiting > 0:

@@ -68,6 +68,9 @@ func (in *Input) confines(m spec.Machine) bool {
 
 // confined returns the value of confine with which a machine was set up, or "".
 func (in *Input) confined(m spec.Machine) string {
+	if in.IsAdded() { // only its settings decide
+		return ""
+	}
 	if f := in.Facts[m.Name]; f != nil && f.get("confine") != "" {
 		return f.get("confine")
 	}

@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"encoding/base64"
 	"fmt"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,9 +22,28 @@ type Facts struct {
 	skew     time.Duration     // how far its clock is at least from this computer's
 }
 
-// FactsScript returns the script whose output ParseFacts reads.
-func (l *Layout) FactsScript() string {
+// FactsScript returns the script for a machine whose output ParseFacts reads.
+func (l *Layout) FactsScript(m spec.Machine) string {
 	script := Call("facts")
+	for _, other := range l.Machines {
+		for _, port := range []int{PortControl, portRaft, PortNode} {
+			script += Call("needs_route", other.Address, strconv.Itoa(port))
+		}
+	}
+	for _, service := range bare(l.Spec) {
+		if service.runsOn(m.Name) {
+			script += service.needsScript()
+		}
+		others := filter(service.NodeMachines(), func(name string) bool { return name != m.Name })
+		if service.IsAdded() && len(others) > 0 { // all ports of all machines would take thousands of processes
+			script += Call("needs_route", others[0].Address, strconv.Itoa(service.nodePort()))
+		}
+	}
+	return script + "wait\n"
+}
+
+// needsScript looks for the files that the service's node needs.
+func (l *Layout) needsScript() (script string) {
 	node := l.Sections[spec.Node]
 	if len(l.Command) > 0 && !strings.Contains(l.Command[0], "{") {
 		script += Call("needs_program", l.Command[0])
@@ -36,12 +54,7 @@ func (l *Layout) FactsScript() string {
 	for _, named := range NamedPaths(l.Spec) {
 		script += Call("names_path", named)
 	}
-	for _, other := range l.Machines {
-		for _, port := range []int{PortControl, portRaft, PortNode} {
-			script += Call("needs_route", other.Address, strconv.Itoa(port))
-		}
-	}
-	return script + "wait\n"
+	return script
 }
 
 // ParseFacts reads the output of a script that ran between two times.
@@ -103,8 +116,8 @@ func (f *Facts) Architecture() string {
 // HasMember reports whether a member was ever started on the machine.
 func (f *Facts) HasMember() bool { return f != nil && f.has("data", "control") }
 
-func (f *Facts) hasNode(name string) bool {
-	return f != nil && (f.has("data", "node-"+name) || f.has("data", "program-"+name))
+func (f *Facts) hasNode(instance string) bool {
+	return f != nil && (f.has("data", "node-"+instance) || f.has("data", "program-"+instance))
 }
 
 func (f *Facts) hasFile(file File) bool { return f.digests[file.Path] == Digest([]byte(file.Content)) }
@@ -129,7 +142,7 @@ func (f *Facts) isValidAt(file File, at time.Time) bool {
 	if strings.HasSuffix(file.Path, "-key.pem") {
 		return f.digests[file.Path] != ""
 	}
-	raw, _ := base64.StdEncoding.DecodeString(f.get(path.Base(file.Path)))
+	raw, _ := base64.StdEncoding.DecodeString(f.get(strings.TrimPrefix(file.Path, TLSDir+"/")))
 	certificate, err := x509.ParseCertificate(raw)
 	return err == nil && certificate.NotAfter.After(at)
 }
@@ -137,12 +150,13 @@ func (f *Facts) isValidAt(file File, at time.Time) bool {
 // Digest returns what sha256sum prints.
 func Digest(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(content)) }
 
-// Cluster is what the control plane has said.
+// Cluster is what the control plane has said about a service.
 type Cluster struct {
 	api.Cluster
 	NodeList   api.NodeList
 	MemberList api.MemberList
 	Archive    api.ArchiveStatus
+	Added      map[string]*Cluster // the services of the file that the cluster has, by name
 }
 
 func (c *Cluster) node(name string) *api.Node {

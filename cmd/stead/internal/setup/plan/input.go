@@ -19,8 +19,6 @@ type Package struct {
 // Input is all that a plan follows from.
 type Input struct {
 	*Layout
-	Archive       api.ArchiveEnable // the section of that name
-	ArchiveKeyIDs []string
 	Packages      map[string]Package // by machine
 	Leaving       []spec.Machine     // were applied once, and are no longer in the file
 	Facts         map[string]*Facts  // by machine; nil for one that is leaving and gone. Make changes them
@@ -67,16 +65,30 @@ func (in *Input) hasMoved(name string) bool {
 // nodeServes does not count a node that still sends heartbeats from a machine with another address.
 func (in *Input) nodeServes(name string) bool {
 	m := in.Machines[slices.IndexFunc(in.Machines, func(m spec.Machine) bool { return m.Name == name })]
-	return in.Cluster.isUp(name) && in.Facts[name].has("active", in.nodeUnit(m)) && in.Cluster.node(name).Address == m.At(PortNode)
+	return in.Cluster.isUp(name) && in.Facts[name].has("active", in.nodeUnit(m)) && in.Cluster.node(name).Address == m.At(in.nodePort())
 }
 
-// hasLostNode reports whether a node is down and will not return: its machine is leaving, or was installed again.
+// hasLostNode reports whether a node is down and will not return: its machine is leaving the service, or was installed again.
 func (in *Input) hasLostNode(name string) bool {
-	return in.Cluster.node(name) != nil && !in.Cluster.isUp(name) && (spec.Includes(in.Leaving, name) || !in.Facts[name].hasNode(name))
+	return !in.IsStatic() && in.Cluster.node(name) != nil && !in.Cluster.isUp(name) && (!in.runsOn(name) || !in.hasNode(name))
 }
 
-func (in *Input) survivors() []spec.Machine {
-	return filter(in.all(), func(name string) bool { return in.Facts[name].hasNode(name) })
+// hasNode reports whether a machine has the data of the service's node.
+func (in *Input) hasNode(name string) bool { return in.Facts[name].hasNode(instance(in.Name, name)) }
+
+func (in *Input) survivors() []spec.Machine { return filter(in.all(), in.hasNode) }
+
+// holders returns the machines with the data of any service's node.
+func (in *Input) holders() []spec.Machine {
+	services := in.services()
+	return filter(in.all(), func(name string) bool {
+		return slices.ContainsFunc(services, func(service *Input) bool { return service.hasNode(name) })
+	})
+}
+
+// departing returns the machines that are to have no node of the service.
+func (in *Input) departing() []spec.Machine {
+	return filter(in.all(), func(name string) bool { return !in.runsOn(name) })
 }
 
 // lacksMajority reports whether too few machines have a member to elect a leader.

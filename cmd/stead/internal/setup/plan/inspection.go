@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,23 +36,49 @@ type inspection struct {
 	problems []error
 }
 
-// inspect returns all of these reasons.
-func inspect(in *Input, plan *Plan, m spec.Machine) error {
-	i := inspection{in: in, plan: plan, machine: m, facts: in.Facts[m.Name]}
-	node, confines := in.Sections[spec.Node], in.resolve(m).confines
-	i.checkSystem()
+// inspect returns all of these reasons, for all machines and their services.
+func (p *planner) inspect() error {
+	var problems []error
+	for _, m := range p.in.Machines {
+		i := inspection{in: p.in, plan: p.plan, machine: m, facts: p.in.Facts[m.Name]}
+		i.checkSystem()
+		i.checkPorts()
+		problems = append(problems, i.problems...)
+		each(p.services, func(service *planner) {
+			if service.in.runsOn(m.Name) {
+				i.in, i.problems = service.in, nil
+				i.checkNode(p.in.isShared(m))
+				problems = append(problems, service.in.blame(errors.Join(i.problems...)))
+			}
+		})
+	}
+	return errors.Join(problems...)
+}
+
+// isShared reports whether a machine runs the nodes of several services.
+func (l *Layout) isShared(m spec.Machine) bool {
+	return len(slices.DeleteFunc(l.WithAdded(), func(service *Layout) bool { return !service.runsOn(m.Name) })) > 1
+}
+
+func (i *inspection) checkNode(isShared bool) {
+	node, confines := i.in.Sections[spec.Node], i.in.resolve(i.machine).confines
 	if node.IsOn("sandbox") {
 		i.checkSandbox()
 	}
 	i.check(!i.facts.canConfine() && confines, "lacks Linux 6.12 with Landlock, which allow-port, more-ports and confine need: to do without, set confine = false")
 	i.checkVariables()
-	i.checkPorts()
-	if node.IsOn("per-key") && !confines {
-		i.check(in.lacksIsolation(), "cannot isolate the programs of keys: allow a sandbox with its own network, or on Linux 6.12 set confine = true, which is weaker; "+
+	if !node.IsOn("per-key") {
+		return
+	}
+	if !confines {
+		i.check(i.in.lacksIsolation(), "cannot isolate the programs of keys: allow a sandbox with its own network, or on Linux 6.12 set confine = true, which is weaker; "+
 			"if all tenants may read and change each other's data, set no-isolation = true")
 		i.noteOpenPorts()
 	}
-	return errors.Join(i.problems...)
+	isKnown := i.in.Cluster != nil || !i.in.WasFounded
+	hasOwnNetworks := node.IsOn("own-network") || i.in.isolatesByDefault() && !confines
+	i.check(isShared && isKnown && !hasOwnNetworks, "has other services, which could connect to the programs of keys in %s: "+
+		"set own-network = true there, or keep the services apart with the setting machines", i.in.Title())
 }
 
 func (i *inspection) check(isWrong bool, format string, args ...any) {
@@ -86,8 +113,9 @@ func (i *inspection) checkSandbox() {
 }
 
 func (i *inspection) checkVariables() {
-	had := i.facts.digests[VariablesPath]
-	i.check(i.in.Variables == "" && had != "" && had != Digest(nil), "has variables in %s: copy it to stead-secrets, or write only a comment there", VariablesPath)
+	path := i.in.Path(VariablesPath)
+	had := i.facts.digests[path]
+	i.check(i.in.Variables == "" && had != "" && had != Digest(nil), "has variables in %s: copy it to %s, or write only a comment there", path, i.in.VariablesFile())
 	if _, withheld := i.in.UnlistedVariables(); len(withheld) > 0 {
 		i.plan.note("programs get these variables only if the setting env lists them: %s", strings.Join(withheld, ", "))
 	}
@@ -98,19 +126,29 @@ func (i *inspection) checkPorts() {
 	if !m.HasPrivateAddress() {
 		i.plan.note("without private IP addresses, the inner ports are open on all interfaces, guarded by TLS")
 	}
-	for _, address := range i.addresses() {
-		host, port, _ := net.SplitHostPort(address)
-		isTaken := f.has("port", port) || f.has("loopback-port", port) && host != m.Address
-		i.check(isTaken, "has another program on port %s; below [proxy] and [node], listen or admin-listen can name other ports", port)
+	checkFree := func(addresses []string, advice string) {
+		for _, address := range addresses {
+			host, port, _ := net.SplitHostPort(address)
+			isTaken := f.has("port", port) || f.has("loopback-port", port) && host != m.Address
+			i.check(isTaken, "has another program on port %s; %s can name other ports", port, advice)
+		}
 	}
+	checkFree(i.addresses(), "below [proxy] and [node], listen or admin-listen")
+	for _, service := range i.in.Layouts {
+		if service.runsOn(m.Name) {
+			checkFree(service.nodeAddresses(m), "below "+service.Title()+", port")
+		}
+	}
+	lacksFilter := i.in.filterRulesOn(m) != "" && !f.has("has", "nft") && !f.has("has", "apt-get")
+	i.check(lacksFilter, "lacks the program nft, which keeps services from each other's ports: install nftables")
 }
 
-// addresses returns those on which the machine's processes listen.
+// addresses returns those on which the machine's processes listen, except the nodes of added services.
 func (i *inspection) addresses() []string {
 	m := i.machine
-	addresses := []string{listen(m, PortNode), listen(m, i.in.adminPort(spec.Proxy))}
-	if i.in.HasSidecar() {
-		addresses = append(addresses, listen(m, i.in.adminPort(spec.Node)), fmt.Sprint(":", portService))
+	addresses := []string{listen(m, i.in.adminPort(spec.Proxy))}
+	if i.in.runsOn(m.Name) {
+		addresses = append(addresses, i.in.nodeAddresses(m)...)
 	}
 	if spec.Includes(i.plan.Members, m.Name) {
 		addresses = append(addresses, listen(m, PortControl), listen(m, portRaft))

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/nodesync/decide"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 )
 
@@ -15,9 +17,7 @@ import (
 const (
 	PortControl    = 7400
 	portRaft       = 7401
-	PortNode       = 7500
-	portNodeAdmin  = 7501
-	portService    = 7502 // on loopback, of a service that runs once
+	PortNode       = 7500 // of the first service
 	portProxyAdmin = 8081
 )
 
@@ -69,23 +69,42 @@ type File struct {
 	Effect  Effect
 }
 
-// Layout decides the files of the machines.
+// Layout decides the files of the machines: those of the cluster and its first service, or those of an added service.
 type Layout struct {
 	*spec.Spec
 	CA, SealKey, ArchiveKey string
 	Variables               string            // an EnvironmentFile for the service
 	Copies                  map[string]string // the contents of files that settings name, by these settings' values
 	Certificates            map[string][]File // new ones with their keys, by machine
+	Archive                 api.ArchiveEnable // the section of that name
+	ArchiveKeyIDs           []string
+	Servers                 []decide.Server // the static nodes
+	Layouts                 []*Layout       // of the added services
 }
 
 // Files returns all files of a machine in a cluster with these members, and the units that it runs.
 func (l *Layout) Files(m spec.Machine, members []spec.Machine) (files []File, units []string) {
-	defaults := resolved{confines: !l.Sections[spec.Node].IsOn("own-network") || l.Sections[spec.Node].IsOn("more-ports")}
-	files = slices.Concat(l.identityFiles(m), l.nodeFiles(m, members, defaults), l.proxyFiles(m, members))
+	files = slices.Concat(l.identityFiles(m), l.proxyFiles(m, members))
 	if spec.Includes(members, m.Name) {
-		return slices.Concat(files, l.Certificates[m.Name], l.memberFiles(m, members)), []string{controlUnit, l.nodeUnit(m), proxyUnit}
+		files, units = slices.Concat(files, l.Certificates[m.Name], l.memberFiles(m, members)), []string{controlUnit}
+	} else {
+		files = append(files, withoutMember(l.Certificates[m.Name])...)
 	}
-	return append(files, withoutMember(l.Certificates[m.Name])...), []string{l.nodeUnit(m), proxyUnit}
+	if rules := l.filterRules(func(service *Layout) bool { return service.runsOn(m.Name) }); rules != "" {
+		files, units = append(files, filterFiles(rules)...), append(units, portsUnit)
+	}
+	for _, service := range l.WithAdded() {
+		if !service.runsOn(m.Name) {
+			continue
+		}
+		node := service.Sections[spec.Node]
+		defaults := resolved{confines: !node.IsOn("own-network") || node.IsOn("more-ports")}
+		files, units = append(files, service.nodeFiles(m, members, defaults)...), append(units, service.nodeUnit(m))
+		if service.IsAdded() {
+			files = append(files, service.Certificates[m.Name]...)
+		}
+	}
+	return files, append(units, proxyUnit)
 }
 
 // identityFiles say that a machine belongs to this cluster.
@@ -147,7 +166,7 @@ func (l *Layout) listeners() spec.Section {
 func (l *Layout) section(name string, effect Effect) (settings spec.Section, files []File) {
 	for _, setting := range l.Sections[name] {
 		if setting.IsCopied {
-			file := File{CopyPath(name, setting.Name), l.Copies[setting.Values[0]], effect}
+			file := File{l.CopyPath(name, setting.Name), l.Copies[setting.Values[0]], effect}
 			setting.Values, files = []string{file.Path}, append(files, file)
 		}
 		settings = append(settings, setting)
@@ -156,20 +175,12 @@ func (l *Layout) section(name string, effect Effect) (settings spec.Section, fil
 	return settings, files
 }
 
-// CopyPath returns where the machines have the file that a setting names.
-func CopyPath(section, setting string) string {
-	if section == spec.Node {
-		return copiesDir + "/" + section + "-" + setting
-	}
-	return privateDir + "/" + section + "-" + setting
-}
-
 // adminPort returns that of the nodes or the proxies.
 func (l *Layout) adminPort(section string) int {
 	if port, err := strconv.Atoi(strings.TrimPrefix(l.Sections[section].Get("admin-listen"), ":")); err == nil {
 		return port
 	} else if section == spec.Node {
-		return portNodeAdmin
+		return l.nodePort() + offsetAdmin
 	}
 	return portProxyAdmin
 }

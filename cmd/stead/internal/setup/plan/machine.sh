@@ -3,6 +3,7 @@
 set -eu
 state=/etc/stead/setup
 former=/etc/stead/root/former
+services=/etc/stead/services
 again=75
 
 fail() { printf '%s\n' "$*" >&2 && exit 1; }
@@ -40,7 +41,7 @@ facts() (
 	echo "version $(stead version)"
 	describe_build "$(command -v stead)"
 	if [ "$(binary)" = "$(cat $state/binary)" ]; then echo "installed $(cat $state/package)"; else digest_build "$(command -v stead)"; fi
-	for program in apt-get bwrap; do has $program && echo "has $program"; done
+	for program in apt-get bwrap nft; do has $program && echo "has $program"; done
 	[ -d /run/systemd/system ] && echo 'has systemd'
 	try_sandbox true && echo 'has namespaces'
 	try_sandbox unshare --mount true || echo 'denies capabilities'
@@ -51,10 +52,11 @@ facts() (
 	units --state=active | sed 's/^/active /'
 	data | sed 's/^/data /'
 	ls $state/pending | sed 's/^/pending /'
+	ls $services | sed 's/^/service /'
 	ls $former | sed 's/^/former /'
 	find /etc/stead/ /etc/systemd/system/stead-* -type f -exec sha256sum {} + | sed 's/^/file /'
-	for file in /etc/stead/tls/*.pem; do
-		case $file in *-key.pem) ;; *) echo "${file##*/} $(sed -n '/^-----END/q; /^-/!p' "$file" | tr -d '\n')" ;; esac
+	for file in /etc/stead/tls/*.pem $services/*/node.pem; do
+		case $file in *-key.pem) ;; *) echo "${file#/etc/stead/tls/} $(sed -n '/^-----END/q; /^-/!p' "$file" | tr -d '\n')" ;; esac
 	done
 	contents /etc/stead/tls/ca.pem /etc/stead/root/applied.json /etc/stead/service.env
 	stat --format 'variables-written %Y' /etc/stead/service.env
@@ -62,10 +64,11 @@ facts() (
 	systemctl --quiet is-active stead-snapshot.timer && echo 'has timer'
 	ls /var/lib/stead/snapshots | sed -n 's/.*\.snapshot$/snapshot &/p'
 	[ -e /var/lib/stead/snapshots/recovery.json ] && echo 'has recovery'
-	own=$(id -u stead) # 0A is a port that listens
+	ls /var/lib/stead/snapshots/*/recovery.json | cut -d / -f 6 | sed 's/^/has recovery /'
+	own=" $(id -u stead) $(grep ^stead_ /etc/passwd | cut -d : -f 3 | xargs) " # 0A is a port that listens
 	grep -h ' 0A ' /proc/net/tcp /proc/net/tcp6 | while read -r _ socket _ _ _ _ _ user _; do
 		case $socket in ??????7F:* | 00000000000000000000000001000000:*) name=loopback-port ;; *) name=port ;; esac
-		[ "$user" = "$own" ] || echo "$name $((0x${socket##*:}))"
+		case $own in *" $user "*) ;; *) echo "$name $((0x${socket##*:}))" ;; esac
 	done
 )
 
@@ -115,6 +118,19 @@ unmark() { for name; do rm -f "$state/pending/$name"; done; }
 
 add_group() { getent group "$1" >/dev/null || groupadd --system "$1"; }
 
+add_user() {
+	add_group "$1"
+	getent passwd "$1" || useradd --system --gid "$1" --home-dir /var/lib/stead --no-create-home --shell /usr/sbin/nologin "$1"
+}
+
+# add_service USER DIRECTORY makes the directory of an added service in one step. Its files get its group.
+add_service() {
+	add_user "$1"
+	mkdir -p $services
+	install -d -m 750 -g "$1" $state/new-service
+	[ -d "$2" ] || mv $state/new-service "$2"
+}
+
 # guard_key gives a private key the group with which its unit runs. On a machine of an earlier release, that is still stead.
 guard_key() {
 	drop_ins=/etc/systemd/system/$1.service.d
@@ -131,6 +147,7 @@ put() {
 	/etc/stead/tls/intermediate-*-key.pem) add_group stead-keys && chgrp stead-keys "$1.new" && chmod 640 "$1.new" ;;
 	/etc/stead/tls/member-*-key.pem) guard_key stead-control "$1.new" ;;
 	/etc/stead/tls/proxy-*-key.pem) guard_key stead-proxy "$1.new" ;;
+	$services/*) chgrp --reference="${1%/*}" "$1.new" && chmod 640 "$1.new" ;;
 	/etc/stead/*) chgrp stead "$1.new" && chmod 640 "$1.new" ;;
 	*/10-setup.conf) ;; # its arguments may have secrets
 	*/20-keys.conf) add_group stead-keys && chmod 644 "$1.new" ;;
@@ -192,8 +209,7 @@ install_binary() {
 	check_binary /usr/local/bin/stead.new
 	sync /usr/local/bin/stead.new
 	mv /usr/local/bin/stead.new /usr/local/bin/stead
-	add_group stead
-	getent passwd stead || useradd --system --gid stead --home-dir /var/lib/stead --no-create-home --shell /usr/sbin/nologin stead
+	add_user stead
 }
 
 installed() {
@@ -280,22 +296,42 @@ remove_member() {
 	listed=$(stead members --consistency linearizable) && ! echo "$listed" | grep -q "^$1 "
 }
 
+# set_aside moves directories of /var/lib/stead to where no process uses them. Their owners and modes stay.
+set_aside() {
+	aside=/var/lib/stead/removed-$(date -u +%Y%m%dT%H%M%SZ)
+	for name; do
+		[ ! -e "/var/lib/stead/$name" ] || { mkdir -p "$aside" && mv "/var/lib/stead/$name" "$aside"; }
+	done
+}
+
+# retire_node INSTANCE PATH... takes one service off a machine. The paths have its settings and keys. Its user stays, and so keeps its number.
+retire_node() {
+	for unit in "stead-node@$1" "stead-program@$1"; do
+		stop "$unit"
+		systemctl reset-failed "$unit" 2>/dev/null || true
+		forget_former "$unit"
+		unmark "$unit.restart"
+		(cd /etc/systemd/system && rm -f "$unit.service.d/10-setup.conf" "$unit.service.d/20-keys.conf" "$unit.service.d/30-trial.conf")
+	done
+	systemctl daemon-reload
+	set_aside "node-$1" "program-$1" "service-$1"
+	shift
+	rm -rf "$@"
+}
+
 # retire leaves a machine that can join a cluster again. Its identity goes last, so that an interrupted call is repeated.
 retire() {
 	[ ! -e /etc/systemd/system/stead-snapshot.timer ] || stop stead-snapshot.timer
 	stop $(units --all)
-	aside=/var/lib/stead/removed-$(date -u +%Y%m%dT%H%M%SZ)
-	for name in $(data) $(ls /var/lib/stead | grep -x snapshots); do
-		mkdir -p "$aside"
-		mv "/var/lib/stead/$name" "$aside"
-	done
+	set_aside $(data) snapshots
+	[ ! -e /etc/stead/ports.nft ] || nft delete table inet stead || true
 	read -r name _ <$state/machine
 	cd /etc/stead
 	for role in member intermediate node proxy; do rm -f "tls/$role-$name.pem" "tls/$role-$name-key.pem"; done
 	rm -f tls/ca.pem private/seal.key private/control-* private/proxy-* copies/node-* archive.key proxy.conf \
 		control.env founding.env node.env program.env proxy.env service.env /etc/systemd/system/stead-*.service.d/10-setup.conf \
 		/etc/systemd/system/stead-*.service.d/20-keys.conf /etc/systemd/system/stead-*.service.d/30-trial.conf
-	rm -rf root /etc/systemd/system/stead-snapshot.*
+	rm -rf root services ports.nft /etc/systemd/system/stead-snapshot.* /etc/systemd/system/stead-ports.service
 	systemctl daemon-reload
 	rm $state/machine
 }

@@ -13,10 +13,9 @@ import (
 // installer adds the steps that give a machine its binary, its certificates and the files of its processes. It changes the machine's Facts
 // to what they are after these steps.
 type installer struct {
-	in              *Input
-	plan            *Plan
-	prepared        map[string]bool // by machine
-	hasSpareReplica func() bool     // after the steps so far
+	in       *Input
+	plan     *Plan
+	prepared map[string]bool // by machine
 }
 
 // prepare gives a machine the binary and its certificates, once. It starts nothing.
@@ -26,7 +25,13 @@ func (i *installer) prepare(m spec.Machine) {
 	}
 	i.prepared[m.Name] = true
 	f, wanted := i.in.Facts[m.Name], i.in.Packages[m.Name]
-	if i.in.Sections[spec.Node].IsOn("sandbox") && !f.has("has", "bwrap") {
+	marks, hasSandbox := []string{mark(controlUnit, restart), mark(proxyUnit, replace)}, false
+	for _, service := range i.in.WithAdded() {
+		if service.runsOn(m.Name) {
+			marks, hasSandbox = append(marks, mark(service.nodeUnit(m), restart)), hasSandbox || service.Sections[spec.Node].IsOn("sandbox")
+		}
+	}
+	if hasSandbox && !f.has("has", "bwrap") {
 		i.plan.add(m, "install bubblewrap", Call("apt_install", "bubblewrap"))
 	}
 	if f.get("installed") != wanted.Digest {
@@ -37,12 +42,20 @@ func (i *installer) prepare(m spec.Machine) {
 		if version := f.get("version"); version != "" {
 			title += " in place of " + version
 		}
-		marks := []string{mark(controlUnit, restart), mark(proxyUnit, replace), mark(i.in.nodeUnit(m), restart)}
 		f.lines["pending"] = append(f.lines["pending"], marks...)
 		script = Call("check_input", wanted.Digest) + Call(append([]string{"mark"}, marks...)...) + script + Call("installed", wanted.Digest)
 		i.plan.add(m, title, script).Input = wanted.Content
 	}
 	i.certify(m)
+}
+
+// addUser gives a machine the user of an added service, and the directory that only this user can read.
+func (i *installer) addUser(m spec.Machine, service *Layout) {
+	if f := i.in.Facts[m.Name]; !f.has("service", service.Name) {
+		i.prepare(m)
+		i.plan.add(m, "add the user "+service.User(), Call("add_service", service.User(), service.Directory()))
+		f.lines["service"] = append(f.lines["service"], service.Name)
+	}
 }
 
 // write returns the files that the machine lacks, and counts them as written.
@@ -73,7 +86,8 @@ type process struct {
 	before     []string // scripts that wait until it may stop
 	drain      string   // see Step.Drain
 	ready      []string // scripts that wait until it works
-	isTried    bool     // it is a node that tries the programs before it registers
+	survey     *Step    // unless nil, it is a node that tries these programs before it registers
+	hasSpare   bool     // other nodes can serve its slots
 }
 
 // update writes the files of a process that differ, and starts, restarts or replaces it if it needs that. It reports whether it does.
@@ -128,7 +142,7 @@ func (i *installer) addChange(m spec.Machine, title string, wanted process, file
 			change += Call("keep_former", unit, file.Path)
 		}
 	}
-	if wanted.isTried {
+	if wanted.survey != nil {
 		change += Call("begin_trial", unit)
 	} else if !isResumed {
 		change += Call("end_trial", unit) // of an apply that has failed
@@ -136,7 +150,7 @@ func (i *installer) addChange(m spec.Machine, title string, wanted process, file
 	start := Call(string(effect), unit)
 	step := i.plan.add(m, title, slices.Concat([]string{change + Put(files) + start}, wanted.ready)...)
 	step.Before, step.Drain = wanted.before, wanted.drain
-	step.NeedsSurvey = wanted.isTried
+	step.Survey = wanted.survey
 	step.After = []string{Call("end_trial", unit) + Call("forget_former", unit) + Call(append([]string{"unmark"}, marksOf(unit)...)...)}
 
 	var undo string
@@ -144,8 +158,8 @@ func (i *installer) addChange(m spec.Machine, title string, wanted process, file
 	if isResumed || replacesFiles {
 		undo = Call("put_back", unit)
 	}
-	mayFailTrial := wanted.isTried || isResumed
-	if keepsFormer && mayFailTrial && !i.hasSpareReplica() { // one program that keeps failing must not stop the others
+	mayFailTrial := wanted.survey != nil || isResumed
+	if keepsFormer && mayFailTrial && !wanted.hasSpare { // one program that keeps failing must not stop the others
 		undo += Call("end_trial", unit)
 	}
 	if undo != "" {

@@ -16,13 +16,23 @@ type quorum struct {
 }
 
 // order adds a step that concerns the whole cluster. A machine with a member runs it.
-func (q *quorum) order(title string, scripts ...string) {
+func (q *quorum) order(title string, scripts ...string) *Step {
 	runners := append(filter(q.voters, func(name string) bool { return q.in.Facts[name].HasMember() }), q.plan.Members...)
-	q.plan.add(runners[0], "", scripts...).Title = title
+	step := q.plan.add(runners[0], "", scripts...)
+	step.Title = About(q.plan.service, title)
+	return step
 }
 
-// ask returns a script that calls a function whose commands speak to the current members.
-func (q *quorum) ask(words ...string) string { return Ask(q.voters, words...) }
+// ask returns a script that calls a function whose commands speak to the current members, about the current service.
+func (q *quorum) ask(words ...string) string { return Choose(q.plan.service) + Ask(q.voters, words...) }
+
+// Choose returns the line of a script after which commands are about a service. The first service needs none.
+func Choose(service string) string {
+	if service == "" {
+		return ""
+	}
+	return Call("export", "STEAD_SERVICE="+service)
+}
 
 // Ask returns a script that calls a function whose commands speak to these members.
 func Ask(members []spec.Machine, words ...string) string {

@@ -47,9 +47,9 @@ func (p *planner) noteFailures() {
 		loss = "its keys are lost too, unless you have a backup"
 	}
 	switch {
-	case p.in.State() == api.StateManaged && p.settings.replicasWanted() == 1:
+	case len(p.in.NodeMachines()) > 0 && p.in.State() == api.StateManaged && p.settings.replicasWanted() == 1:
 		p.plan.note("each key is on one machine: if that is lost, %s", loss)
-	case len(p.in.Machines) == 2 && len(p.plan.Members) == 1:
+	case !p.in.IsAdded() && len(p.in.Machines) == 2 && len(p.plan.Members) == 1:
 		p.plan.note("failover needs three machines: while %s is down, no write succeeds; if it is lost, stead setup apply --recover continues with the other", p.plan.Members[0].Name)
 	}
 }
@@ -91,16 +91,18 @@ func (p *planner) checkAbsent() {
 
 // stopNodes keeps the surviving nodes from a member that does not know them yet.
 func (p *planner) stopNodes() {
-	for _, m := range p.in.survivors() {
-		if f := p.in.Facts[m.Name]; f.has("active", p.in.nodeUnit(m)) {
-			p.plan.add(m, "stop the node", Call("mark", mark(proxyUnit, restart))+Call("stop", p.in.nodeUnit(m)))
-			f.stop(p.in.nodeUnit(m))
+	each(p.services, func(service *planner) {
+		for _, m := range service.in.survivors() {
+			if f, unit := p.in.Facts[m.Name], service.in.nodeUnit(m); f.has("active", unit) {
+				p.plan.add(m, "stop the node", Call("mark", mark(proxyUnit, restart))+Call("stop", unit))
+				f.stop(unit)
+			}
 		}
-	}
+	})
 }
 
 func (in *Input) newestSnapshot() (holder spec.Machine, file string, err error) {
-	for _, m := range in.survivors() {
+	for _, m := range in.holders() {
 		for _, name := range in.Facts[m.Name].lines["snapshot"] {
 			if strings.HasPrefix(name, string(in.ClusterID)+"-") && name > file {
 				holder, file = m, name
@@ -115,42 +117,66 @@ func (in *Input) newestSnapshot() (holder spec.Machine, file string, err error) 
 
 // needsGivingUp reports whether the cluster waits for lost nodes, or is the empty one of recoverMembers.
 func (in *Input) needsGivingUp() bool {
-	return in.checkIdentity() != nil || in.Cluster.Slots[api.SlotRecovering] > 0 ||
+	return in.checkIdentity() != nil || len(in.NodeMachines()) > 0 && in.Cluster.Slots[api.SlotRecovering] > 0 ||
 		len(filter(in.all(), in.hasLostNode)) > 0 && (in.Cluster.Slots[api.SlotStranded] > 0 || len(in.recoveryKeepers()) > 0)
 }
 
 // recoveryKeepers returns the machine that has the list of slots to fill, if a recovery has begun.
 func (in *Input) recoveryKeepers() []spec.Machine {
-	return filter(in.all(), func(name string) bool { return in.Facts[name] != nil && in.Facts[name].has("has", "recovery") })
+	fact := strings.TrimSpace("recovery " + in.Name)
+	return filter(in.all(), func(name string) bool { return in.Facts[name] != nil && in.Facts[name].has("has", fact) })
 }
 
-// giveUp removes the lost nodes within a new generation, in which the survivors say what they have, and the archive no longer changes.
+// giveUp removes the lost nodes of each service that waits for them. Other services continue as they are.
 func (p *planner) giveUp() error {
 	p.plan.Stage, p.plan.Removes = StageNodes, true
-	survivors := p.in.survivors()
-	if len(survivors) == 0 {
-		return errors.New("no machine has a node's data: see docs/operating/recovery.md")
+	isEmpty := p.in.checkIdentity() != nil
+	waiting := slices.DeleteFunc(slices.Clone(p.services), func(service *planner) bool { return !isEmpty && !service.in.needsGivingUp() })
+	able := slices.DeleteFunc(slices.Clone(waiting), func(service *planner) bool { return len(service.in.survivors()) == 0 })
+	if len(able) == 0 {
+		return waiting[0].in.blame(errors.New("no machine has a node's data: see docs/operating/recovery.md"))
 	}
 	p.checkAbsent()
-	keeper := append(p.in.recoveryKeepers(), survivors...)[0]
-	p.installer.prepare(keeper)
-	if p.in.checkIdentity() != nil {
-		holder, file, err := p.in.newestSnapshot()
-		if err != nil {
+	if isEmpty {
+		if err := p.restoreSnapshot(); err != nil {
 			return err
 		}
-		p.stopNodes()
-		taken, _ := time.Parse(SnapshotSuffix, strings.TrimPrefix(path.Base(file), string(p.in.ClusterID)))
-		p.plan.add(holder, "restore the snapshot of "+taken.Format(time.RFC3339), p.quorum.ask("stead", "snapshot", "restore", file, "--force", "--yes")).Warns = true
-		p.plan.note("changes of hosts, limits, releases and settings after that snapshot are lost; the keys' data is as the nodes have it")
-	} else if p.in.Cluster.Slots[api.SlotRecovering] == 0 && len(p.in.recoveryKeepers()) == 0 {
-		p.quorum.order("have the nodes report their slots", p.quorum.ask("new_generation"))
+	}
+	each(able, func(service *planner) { service.giveUpNodes(isEmpty) })
+	return nil
+}
+
+// restoreSnapshot fills the empty cluster of recoverMembers with all services.
+func (p *planner) restoreSnapshot() error {
+	holder, file, err := p.in.newestSnapshot()
+	if err != nil {
+		return err
+	}
+	p.installer.prepare(holder)
+	p.stopNodes()
+	taken, _ := time.Parse(SnapshotSuffix, strings.TrimPrefix(path.Base(file), string(p.in.ClusterID)))
+	p.plan.add(holder, "restore the snapshot of "+taken.Format(time.RFC3339), p.quorum.ask("stead", "snapshot", "restore", file, "--force", "--yes")).Warns = true
+	p.plan.note("changes of hosts, limits, releases and settings after that snapshot are lost; the keys' data is as the nodes have it")
+	return nil
+}
+
+// giveUpNodes removes the lost nodes within a new generation, in which the survivors say what they have, and the archive no longer changes.
+func (p *planner) giveUpNodes(isRestored bool) {
+	survivors := p.in.survivors()
+	keeper := append(p.in.recoveryKeepers(), survivors...)[0]
+	p.installer.prepare(keeper)
+	if !isRestored && p.in.Cluster.Slots[api.SlotRecovering] == 0 && len(p.in.recoveryKeepers()) == 0 {
+		var only string
+		if len(p.in.Cluster.Services) > 1 { // without a name, a snapshot has all services
+			only = Choose(p.in.Cluster.Settings.Service)
+		}
+		p.quorum.order("have the nodes report their slots", only+p.quorum.ask("new_generation"))
 	}
 	words := []string{"stead", "setup", "recover", "give-up"}
 	for _, m := range survivors {
 		words = append(words, m.Name)
 		node := p.node(m)
-		node.files = slices.DeleteFunc(node.files, func(file File) bool { return file.Path == ArchiveKeyPath }) // ours is not checked yet
+		node.files = slices.DeleteFunc(node.files, func(file File) bool { return file.Path == p.in.Path(ArchiveKeyPath) }) // ours is not checked yet
 		p.installer.update(m, node)
 	}
 	p.plan.add(keeper, fmt.Sprintf("give up all nodes except %s", strings.Join(words[4:], ", ")), p.quorum.ask(words...)).Warns = true
@@ -159,13 +185,13 @@ func (p *planner) giveUp() error {
 	} else {
 		p.plan.note("slots that only lost nodes had are filled from the archive; no key is served until then")
 	}
-	return nil
 }
 
 // refill ends a recovery.
 func (p *planner) refill() {
 	for _, m := range filter(p.in.Machines, func(name string) bool { return p.in.Facts[name].has("pending", recoveredMark) }) {
 		p.plan.add(m, "end the member's recovery", Call("unmark", recoveredMark))
+		p.in.Facts[m.Name].lines["pending"] = slices.DeleteFunc(p.in.Facts[m.Name].lines["pending"], func(name string) bool { return name == recoveredMark })
 	}
 	for _, m := range p.in.recoveryKeepers() {
 		p.plan.add(m, "fill the lost slots from the archive", p.quorum.ask("stead", "setup", "recover", "fill")).Warns = true

@@ -30,7 +30,7 @@ func settingsOf(c *Cluster) map[string]string {
 		"service": s.Service, "state": string(s.State), "slots": strconv.Itoa(1 << s.SlotBits),
 		"keys": strings.Join(s.Keys, ","), "no-key": string(s.NoKey),
 		"min-in-sync": minInSync, "on-last-copy": string(cmp.Or(s.OnLastCopy, api.OnLastCopyWait)),
-		"cache": strconv.FormatBool(s.Cache),
+		"cache": strconv.FormatBool(s.Cache), "stateless": strconv.FormatBool(s.IsStateless()),
 	}
 }
 
@@ -48,6 +48,9 @@ var usualSettings = map[string]string{"no-key": string(api.NoKeyReject), "on-las
 // changeSettings changes the cluster's settings that the file names. It follows a rise of the replicas and ends with a fall, as
 // min-in-sync requires.
 func (c *clusterSettings) changeSettings() {
+	if c.in.IsStateless() { // it has no settings
+		return
+	}
 	control, is := c.in.Sections[spec.Control], settingsOf(c.in.Cluster)
 	if control.Has("keys") && slices.Equal(c.in.storedKeys(), c.in.Cluster.Settings.Keys) {
 		is["keys"] = control.Get("keys") // the file may spell the same rules in another way
@@ -56,14 +59,16 @@ func (c *clusterSettings) changeSettings() {
 		c.plan.note("min-in-sync stays %s, which is not the default: %s does not name it", minimum, spec.FileName)
 	}
 	for _, name := range changingSettings {
-		isNew := c.in.Cluster.Settings.State == "" // and so founded with these settings
+		isNew := c.in.isNew() // and so founded with these settings
 		if !isNew && name != "replicas" && control.Get(name) != "" && control.Get(name) != is[name] {
 			c.set(name + "=" + control.Get(name))
 		} else if !isNew && !control.Has(name) && cmp.Or(usualSettings[name], is[name]) != is[name] {
 			c.plan.note("%s stays %s, which is not the default: %s does not name it", name, is[name], spec.FileName)
 		}
 	}
-	c.setReplicas(c.replicasWanted())
+	if len(c.in.NodeMachines()) > 0 {
+		c.setReplicas(c.replicasWanted())
+	}
 }
 
 func (c *clusterSettings) replicasWanted() int {
@@ -71,7 +76,7 @@ func (c *clusterSettings) replicasWanted() int {
 	if !isAuto || c.in.Cluster == nil {
 		return replicas
 	}
-	kept := filter(c.in.Machines, func(name string) bool { return c.in.Cluster.node(name) == nil || !c.in.Cluster.node(name).Draining })
+	kept := filter(c.in.NodeMachines(), func(name string) bool { return c.in.Cluster.node(name) == nil || !c.in.Cluster.node(name).Draining })
 	return max(1, min(replicas, len(kept)))
 }
 
@@ -101,7 +106,7 @@ func (c *clusterSettings) set(setting string, then ...string) {
 }
 
 func (c *clusterSettings) hasSpareReplica() bool {
-	return c.replicas > max(1, c.in.Cluster.Settings.WithoutNodes().MinInSync, c.in.Sections[spec.Control].Number("min-in-sync"))
+	return c.in.Cluster != nil && c.replicas > max(1, c.in.Cluster.Settings.WithoutNodes().MinInSync, c.in.Sections[spec.Control].Number("min-in-sync"))
 }
 
 func (c *clusterSettings) awaitReplicas() string {

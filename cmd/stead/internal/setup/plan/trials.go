@@ -8,13 +8,17 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 )
 
-// listTrials has each machine try a key on its own node through its own proxy, and save a snapshot.
+// listTrials has each machine save a snapshot, and try a key on each of its own nodes through its own proxy.
 func (p *planner) listTrials() {
 	for _, m := range p.in.Machines {
-		words := p.in.scratchWords("try", m)
-		p.plan.Trials = append(p.plan.Trials,
-			Step{Title: m.Name + ": save a snapshot", Machine: m.Name, Scripts: []string{Ask(p.plan.Members, "stead", "setup", "snapshot")}},
-			Step{Title: m.Name + ": try a scratch key", Machine: m.Name, Scripts: []string{Ask(p.plan.Members, words...)}, Warns: true})
+		p.plan.Trials = append(p.plan.Trials, p.plan.step(m, "save a snapshot", Ask(p.plan.Members, "stead", "setup", "snapshot")))
+		each(p.services, func(service *planner) {
+			if service.in.runsOn(m.Name) {
+				trial := p.plan.step(m, "try a scratch key", Choose(service.in.Name)+Ask(p.plan.Members, p.in.scratchWords("try", m)...))
+				trial.Warns = true
+				p.plan.Trials = append(p.plan.Trials, trial)
+			}
+		})
 	}
 }
 
@@ -24,9 +28,9 @@ func (p *planner) planSurvey(serving []spec.Machine) {
 	if !p.in.Sections[spec.Node].IsOn("per-key") || len(serving) == 0 || p.in.Rebuilds || p.in.Recovers {
 		return
 	}
-	m := serving[0]
-	script := p.quorum.ask(p.in.scratchWords("working", m)...)
-	p.plan.Survey = Step{Title: m.Name + ": see which programs work", Machine: m.Name, Scripts: []string{script}, Warns: true}
+	m, cluster := serving[0], p.installer.in // which has the proxies' settings
+	p.survey = new(p.plan.step(m, "see which programs work", p.quorum.ask(cluster.scratchWords("working", m)...)))
+	p.survey.Warns = true
 }
 
 // scratchWords returns a command that sends requests to a machine's own proxy.

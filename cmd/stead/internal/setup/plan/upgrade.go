@@ -49,6 +49,9 @@ func (in *Input) CheckReleases() error {
 func (in *Input) CheckLevel() error {
 	for _, m := range in.Machines {
 		wanted := in.wantedBuild(m.Name)
+		if in.needsServices() && wanted.Level > 0 && wanted.Level < api.ServicesLevel {
+			return fmt.Errorf("%s knows no services and routes: name a later package", in.Packages[m.Name].Name)
+		}
 		if in.Cluster != nil && wanted.Level > 0 && wanted.Level < in.Cluster.Cluster.Level {
 			return fmt.Errorf("%s supports levels up to %d, and the cluster has risen to level %d: there is no way back to it",
 				in.Packages[m.Name].Name, wanted.Level, in.Cluster.Cluster.Level)

@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
@@ -32,43 +33,74 @@ func isReserved(section, flag string) bool {
 	return slices.Contains(strings.Fields(reserved[""]+" "+reserved[section]), flag)
 }
 
-// Check checks the settings against the flags of their commands, and completes them. commandOf returns new flags at each call.
-func (s *Spec) Check(commandOf func(section string) Command) error {
+// Check checks the settings of all services against the flags of their commands, and completes them. commandOf returns new flags at each call.
+func (s *Spec) Check(commandOf func(service *Spec, section string) Command) error {
+	for _, service := range s.Services() {
+		if err := service.checkSections(func(section string) Command { return commandOf(service, section) }); err != nil {
+			return err
+		}
+		if err := cmp.Or(service.checkService(), service.checkSecrets(s), service.checkTogether()); err != nil {
+			return err
+		}
+	}
+	return s.checkClaims()
+}
+
+func (s *Spec) checkSections(commandOf func(section string) Command) error {
 	if node := s.Sections[Node]; node.IsOn("per-key") {
 		s.Sections[Node] = node.WithDefault("sandbox", "true")
 	}
+	err := s.checkSection(Service, serviceCommand(), commandOf)
 	for _, name := range sectionNames {
-		command := commandOf(name)
-		var invalid error
-		line := 0 // since which the section has had that mistake
-		for i := range s.Sections[name] {
-			setting := &s.Sections[name][i]
-			if isReserved(name, setting.Name) {
-				return Mistake(setting.Line, "%s cannot be set: stead setup decides it", setting.Name)
-			}
-			if command.Flags.Lookup(setting.Name) == nil {
-				return Mistake(setting.Line, "%s has no flag --%s%s", command.Name, api.Truncate(setting.Name), elsewhere(setting.Name, commandOf))
-			}
-			if err := setting.set(command.Flags, name); err != nil {
-				return Mistake(setting.Line, "%s: %w", setting.Name, err)
-			}
-			if err := command.Validate(); fmt.Sprint(err) != fmt.Sprint(invalid) {
-				invalid, line = err, setting.Line
-			}
-		}
-		if invalid != nil {
-			return Mistake(line, "%w", invalid)
+		if err == nil {
+			err = s.checkSection(name, commandOf(name), commandOf)
 		}
 	}
-	return s.checkTogether()
+	return err
+}
+
+func (s *Spec) checkSection(name string, command Command, commandOf func(section string) Command) error {
+	var invalid error
+	line := 0 // since which the section has had that mistake
+	for i := range s.Sections[name] {
+		setting := &s.Sections[name][i]
+		if isReserved(name, setting.Name) || s.IsAdded() && setting.Name == "service" {
+			return Mistake(setting.Line, "%s cannot be set: stead setup decides it", setting.Name)
+		}
+		if command.Flags.Lookup(setting.Name) == nil {
+			return Mistake(setting.Line, "%s has no flag --%s%s", command.Name, api.Truncate(setting.Name), s.elsewhere(setting.Name, commandOf))
+		}
+		if err := setting.set(command.Flags, name); err != nil {
+			return Mistake(setting.Line, "%s: %w", setting.Name, err)
+		}
+		if err := command.Validate(); fmt.Sprint(err) != fmt.Sprint(invalid) {
+			invalid, line = err, setting.Line
+		}
+	}
+	if invalid != nil {
+		return Mistake(line, "%w", invalid)
+	}
+	return nil
 }
 
 // elsewhere says which section has a flag.
-func elsewhere(flag string, commandOf func(string) Command) string {
+func (s *Spec) elsewhere(flag string, commandOf func(string) Command) string {
 	for _, name := range sectionNames {
-		if commandOf(name).Flags.Lookup(flag) != nil {
+		switch {
+		case commandOf(name).Flags.Lookup(flag) == nil:
+		case name == Image || name == Archive:
+			return "; it belongs below " + strings.TrimSpace(s.Label(name, ""))
+		default:
 			return "; it belongs below [" + name + "]"
 		}
+	}
+	switch {
+	case flag == "route":
+		return `; write routes = ["HOST/PATH"]`
+	case flag == "routes":
+		return "; it belongs below [control] or [services.NAME]"
+	case serviceCommand().Flags.Lookup(flag) != nil:
+		return "; it belongs below [services.NAME]"
 	}
 	return ""
 }
@@ -109,15 +141,21 @@ func (s *Setting) set(flags *pflag.FlagSet, section string) error {
 	return checkText(s.Values...)
 }
 
-// checkTogether checks what concerns several sections.
-func (s *Spec) checkTogether() error {
-	control, node, image, archive := s.Sections[Control], s.Sections[Node], s.Sections[Image], s.Sections[Archive]
-	for _, setting := range slices.Concat(control, s.Sections[Proxy]) {
+// checkSecrets refuses secrets of the cluster's members and proxies that the service's tenants could read.
+func (s *Spec) checkSecrets(cluster *Spec) error {
+	node := s.Sections[Node]
+	for _, setting := range slices.Concat(cluster.Sections[Control], cluster.Sections[Proxy]) {
 		isSecret := slices.Contains([]string{"client-tls-key", "token-file", "webhook-key-file"}, setting.Name)
 		if isSecret && node.IsOn("per-key") && path.IsAbs(setting.Values[0]) && !strings.HasPrefix(path.Clean(setting.Values[0]), "/etc/stead/") {
 			return Mistake(setting.Line, "tenants' programs could read %s: name a file on this computer, or one in /etc/stead/private", setting.Name)
 		}
 	}
+	return nil
+}
+
+// checkTogether checks what concerns several sections.
+func (s *Spec) checkTogether() error {
+	control, node, image, archive := s.Sections[Control], s.Sections[Node], s.Sections[Image], s.Sections[Archive]
 	for _, setting := range []Setting{node.Find("admin-listen"), s.Sections[Proxy].Find("admin-listen")} {
 		port, isPort := strings.CutPrefix(setting.Get(), ":")
 		if number, err := strconv.ParseUint(port, 10, 16); setting.Name != "" && (!isPort || err != nil || number == 0) {
@@ -125,16 +163,17 @@ func (s *Spec) checkTogether() error {
 		}
 	}
 	replicas, _ := s.Replicas(api.Settings{})
+	table := strings.TrimSpace(s.Label(Node, ""))
 	switch kind := s.Kind(); {
 	case len(image) > 0 && !(node.IsOn("per-key") && node.IsOn("allow-deploy") && node.IsOn("sandbox")):
-		return Mistake(image[0].Line, "an image needs per-key, allow-deploy and sandbox below [node]")
+		return Mistake(image[0].Line, "an image needs per-key, allow-deploy and sandbox below %s", table)
 	case s.HasSidecar() && len(s.Command) == 0 && !node.IsOn("allow-deploy"):
 		return Mistake(node.Find("per-key").Line, "without a command, per-key needs allow-deploy: the cluster then only runs releases")
 	case kind.Validate() != nil:
 		return Mistake(node[0].Line, "a node cannot run with %s: docs/services/README.md lists the modes", kind)
-	case !kind.RunsWith(s.State()):
+	case !s.IsStatic() && !kind.RunsWith(s.State()):
 		return Mistake(control.Find("state").Line, "state %s does not fit %s", s.State(), kind.Describe())
-	case replicas > len(s.Machines):
+	case replicas > max(1, len(s.NodeMachines())):
 		return Mistake(control.Find("replicas").Line, "%d replicas need as many machines", replicas)
 	case control.Number("min-in-sync") > replicas:
 		return Mistake(control.Find("min-in-sync").Line, "min-in-sync is above the number of replicas, %d", replicas)
@@ -143,7 +182,7 @@ func (s *Spec) checkTogether() error {
 	case len(archive) == 0 && node.Has("archive-credentials-file"):
 		return Mistake(node.Find("archive-credentials-file").Line, "archive-credentials-file needs an archive")
 	case strings.HasPrefix(archive.Get("url"), "s3:") && !node.Has("archive-credentials-file") && !node.IsOn("archive-metadata-credentials"):
-		return Mistake(archive.Find("url").Line, `a bucket needs archive-credentials-file = "FILE" or archive-metadata-credentials = true below [node]`)
+		return Mistake(archive.Find("url").Line, `a bucket needs archive-credentials-file = "FILE" or archive-metadata-credentials = true below %s`, table)
 	}
 	return checkText(s.Command...)
 }

@@ -39,6 +39,12 @@ func Parse(content []byte) (*Spec, error) {
 	if len(p.Machines) == 0 {
 		return nil, fmt.Errorf("%s has no machine: below [machines], write %s", FileName, machineExample)
 	}
+	_, hasNode := top[Node]
+	p.isOmitted = len(p.Added) > 0 && !hasNode
+	slices.SortFunc(p.Added, func(a, b *Spec) int { return cmp.Compare(a.Name, b.Name) })
+	for _, added := range p.Added {
+		added.Machines = p.Machines
+	}
 	return p.Spec, nil
 }
 
@@ -88,13 +94,24 @@ func (p *parser) readTop(top entry) error {
 		p.Package = text
 	case top.name == "machines" && isTable:
 		read = p.readMachine
+	case top.name == Service && isTable:
+		return p.readServices(top.below)
 	case !isTable || !slices.Contains(sectionNames, top.name):
-		return Mistake(top.line, `%q does not belong here: the file has package = "FILE", and the sections [machines], [%s]`,
+		return Mistake(top.line, `%q does not belong here: the file has package = "FILE", and the sections [machines], [%s], [services.NAME]`,
 			api.Truncate(top.name), strings.Join(sectionNames, "], ["))
 	}
 	for _, e := range top.below {
 		if err := read(e); err != nil {
 			return Mistake(e.line, "%w", err)
+		}
+	}
+	return nil
+}
+
+func (p *parser) readServices(tables []entry) error {
+	for _, table := range tables {
+		if err := p.readService(table); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -122,8 +139,9 @@ func (p *parser) readMachine(e entry) error {
 	return p.Add(m)
 }
 
-func (p *parser) readSetting(section string, e entry) error {
+func (s *Spec) readSetting(table string, e entry) error {
 	setting := Setting{Name: strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(e.name, "--"), "_", "-")), Line: e.line}
+	section := s.sectionOf(table, setting.Name)
 	var values []any
 	if values, setting.IsList = e.value.([]any); !setting.IsList {
 		values = []any{e.value}
@@ -136,7 +154,7 @@ func (p *parser) readSetting(section string, e entry) error {
 			return fmt.Errorf("%s is no text, number, true, false, or list of these", api.Truncate(e.name))
 		}
 	}
-	switch earlier := p.Sections[section].Find(setting.Name); {
+	switch earlier := s.Sections[section].Find(setting.Name); {
 	case earlier.Name != "":
 		return fmt.Errorf("%s is already set in line %d", setting.Name, earlier.Line)
 	case setting.Name == "package":
@@ -144,11 +162,11 @@ func (p *parser) readSetting(section string, e entry) error {
 	case section == Image && setting.Name == "command" && !setting.IsList:
 		return errors.New(`command is a list of words in quotes, such as ["serve", "--verbose"]`)
 	case section != Node || e.name != "command":
-		p.Sections[section] = append(p.Sections[section], setting)
+		s.Sections[section] = append(s.Sections[section], setting)
 	case !setting.IsList || len(values) == 0 || values[0] == "" || slices.ContainsFunc(values, isNoText):
 		return errors.New(`command is a list of words in quotes, such as ["app", "--port", "{port}"]`)
 	default:
-		p.Command, p.CommandLine = setting.Values, setting.Line
+		s.Command, s.CommandLine = setting.Values, setting.Line
 	}
 	return checkText(setting.Values...)
 }

@@ -29,18 +29,24 @@ const (
 	Proxy   = "proxy"
 	Archive = "archive"
 	Image   = "image"
+	// Service has the settings that are no flags, such as routes and machines. The file has them in the tables of their service.
+	Service = "services"
 )
 
 // sectionNames has them in the order of a new file.
 var sectionNames = []string{Control, Node, Image, Proxy, Archive}
 
-// Spec describes a cluster.
+// Spec describes a cluster with its first service, or an added service.
 type Spec struct {
 	Package     string // the path of a .deb or a binary, in which {arch} is a machine's architecture; empty: the running binary
 	Machines    []Machine
 	Command     []string // of the service; see HasSidecar
 	CommandLine int      // in the file
 	Sections    map[string]Section
+	Added       []*Spec // by name; they have the same Machines, and no section Proxy
+	Name        string  // of an added service; empty for the first
+	Line        int     // of an added service's table
+	isOmitted   bool    // the file has added services and no [node], so the first service has no nodes
 }
 
 // Setting is a flag and its value.
@@ -121,7 +127,7 @@ func (s *Spec) State() api.State {
 	switch control := s.Sections[Control]; {
 	case control.Has("state"):
 		return api.State(control.Get("state"))
-	case s.Kind() == api.KindPlain:
+	case s.Kind() == api.KindPlain, s.IsStatic():
 		return api.StateNone
 	case s.Kind() == api.KindHooks, s.Kind() == api.KindRooms:
 		return api.StateHooks
@@ -132,16 +138,16 @@ func (s *Spec) State() api.State {
 // Replicas returns the number of replicas that a cluster with some settings is to have, and whether it follows the nodes by itself. The
 // settings of a new cluster are zero. In a cluster whose number is fixed, it is at least two, as far as there are machines.
 func (s *Spec) Replicas(now api.Settings) (replicas int, isAuto bool) {
-	control := s.Sections[Control]
+	control, machines := s.Sections[Control], max(1, len(s.NodeMachines()))
 	switch {
 	case control.Has("replicas") && control.Get("replicas") != Auto:
 		return control.Number("replicas"), false
 	case s.State() != api.StateManaged:
 		return 1, false
 	case control.Has("replicas") || now.AutoReplicas || now.State == "":
-		return min(len(s.Machines), api.ReplicasMax), true
+		return min(machines, api.ReplicasMax), true
 	}
-	return min(max(now.Replicas, 2), len(s.Machines)), false
+	return min(max(now.Replicas, 2), machines), false
 }
 
 // Auto is the value of replicas and min-in-sync with which they follow the nodes.

@@ -2,7 +2,6 @@
 package trial
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -11,11 +10,9 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/url"
 	"strings"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/site"
 )
 
 const problemSizeMax = 64 << 10 // bytes
@@ -33,12 +30,12 @@ type Response struct {
 	Problem *api.Problem // nil unless the error is Stead's own
 }
 
-// Ask sends GET for a key of letters, digits and hyphens. It tries each address without TLS and with it, so it follows a redirect to HTTPS.
-func (p Proxy) Ask(ctx context.Context, rule api.KeyRule, key string) (Response, error) {
+// Ask sends a request. It tries each address without TLS and with it, so it follows a redirect to HTTPS.
+func (p Proxy) Ask(ctx context.Context, request Request) (Response, error) {
 	var failures []error
 	for _, address := range p.Addresses {
 		for _, scheme := range []string{"http", "https"} {
-			response, err := p.ask(ctx, address, newRequest(scheme, rule, key))
+			response, err := p.ask(ctx, address, request.build(scheme))
 			if err == nil {
 				return response, nil
 			}
@@ -77,18 +74,4 @@ func (p Proxy) ask(ctx context.Context, address string, request *http.Request) (
 		return response, response.Problem
 	}
 	return response, fmt.Errorf("status %d, from no node", response.Status)
-}
-
-func newRequest(scheme string, rule api.KeyRule, key string) *http.Request {
-	target, header, body := site.Place(rule, []byte(key))
-	request := &http.Request{Method: http.MethodGet, URL: &url.URL{Scheme: scheme, Host: "localhost", Opaque: target}, Header: http.Header{}}
-	if strings.EqualFold(header[0], "Host") {
-		request.URL.Host = header[1]
-	} else if header[0] != "" {
-		request.Header.Set(header[0], header[1])
-	}
-	if request.Header.Set(api.HeaderShow, "node"); body != nil {
-		request.Body, request.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
-	}
-	return request
 }

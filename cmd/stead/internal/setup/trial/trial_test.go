@@ -32,7 +32,7 @@ func TestEachRuleFindsTheKey(t *testing.T) {
 			w.Header().Set(api.HeaderNode, string(key))
 		}))
 		proxy := Proxy{Addresses: []string{redirecting.Listener.Addr().String(), server.Listener.Addr().String()}}
-		if got, err := proxy.Ask(t.Context(), rule, "trial-1"); err != nil || got.Node != "trial-1" {
+		if got, err := proxy.Ask(t.Context(), NewRequest(rule, "trial-1")); err != nil || got.Node != "trial-1" {
 			t.Errorf("%s: got %+v, %v", text, got, err)
 		}
 		server.Close()
