@@ -31,7 +31,8 @@ func TestSeveralServices(t *testing.T) {
 		m.run(t, `mkdir -p /srv/www/assets /srv/pages && echo logo >/srv/www/assets/logo && echo page >/srv/pages/index.html
 			systemd-run --unit cache --uid nobody busybox httpd -f -p 6081 -h /srv/pages`)
 	}
-	l.run(t, "stead setup init --machines root@10.0.0.1,root@10.0.0.2,root@10.0.0.3 --slots 256 --keys query:user -- busybox httpd -f -p 127.0.0.1:{port} -h /srv/pages")
+	l.run(t, "stead setup init --machines root@10.0.0.1,root@10.0.0.2,root@10.0.0.3 --slots 256 --keys query:user "+
+		"-- busybox httpd -f -p 127.0.0.1:{port} -h /srv/pages")
 	l.apply(t, "one service")
 	before := l.machines[0].run(t, runningUnits)
 
@@ -53,6 +54,7 @@ func TestSeveralServices(t *testing.T) {
 	l.servesAll(t)
 	l.machines[2].run(t, "ls -d /var/lib/stead/removed-*/program-notes-m3 && test ! -e /etc/stead/services && ! nft list table inet stead")
 	t.Run("a table is gone", func(t *testing.T) { l.endsService(t, tables[strings.Index(tables, "[services.assets]"):]) })
+	t.Run("only added services", l.endsFirstNodes)
 	t.Run("by hand", l.runsServiceByHand)
 }
 
@@ -102,6 +104,17 @@ func (l *laptop) endsService(t *testing.T, table string) {
 	l.run(t, "for id in m1 m2; do stead nodes remove $id --force --service assets; done; stead services remove assets")
 	l.apply(t, "without assets", "--yes")
 	l.machines[0].run(t, "ls -d /var/lib/stead/removed-*/service-assets-m1 && test ! -e /etc/stead/services/assets && ! nft list ruleset | grep 7512")
+}
+
+func (l *laptop) endsFirstNodes(t *testing.T) {
+	_, node, _ := strings.Cut(readFile(t, filepath.Join(l.dir, "stead.toml")), "\n[node]\n")
+	node, _, _ = strings.Cut(node, "\n\n")
+	l.edit(t, "\n[node]\n"+node, "")
+	l.refuses(t, "stead setup apply --yes", "to keep these nodes, write [node]")
+	l.run(t, "for id in m1 m2; do stead nodes remove $id --force; done")
+	l.apply(t, "without the first service's nodes", "--yes")
+	l.machines[0].run(t, "ls -d /var/lib/stead/removed-*/program-m1 && test ! -e /etc/stead/program.env")
+	l.run(t, `[ "$(curl -sS -H 'Host: ann.notes.example.com' http://10.0.0.1/)" = hello ]`)
 }
 
 // runsServiceByHand follows docs/systemd/service.conf.

@@ -11,7 +11,7 @@ import (
 )
 
 func TestAdviceNamesTheFile(t *testing.T) {
-	s, err := spec.Parse([]byte("[machines]\nm1 = '127.0.0.1'\n[node]\nstart-timeout = '1s'\nsandbox = false\n"))
+	s, err := spec.Parse([]byte("[machines]\nm1 = '127.0.0.1'\n[node]\nstart-timeout = '1s'\nsandbox = false\n[services.notes]\n"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,4 +33,8 @@ func TestAdviceNamesTheFile(t *testing.T) {
 	f("--health is no path", "", "")
 	f("an empty --data-dir", "", "")
 	f("it has ended; its last lines:\nunknown flag --idle", "", "")
+
+	command.Flags().String("service", "notes", "")
+	f("", "start all sidecars with --sandbox", "set sandbox = true below [services.notes] in stead.toml, and run stead setup apply")
+	f("needs --acme-email", "", "for --acme-email, set acme-email below [control] in stead.toml, and run stead setup apply")
 }

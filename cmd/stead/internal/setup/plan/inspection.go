@@ -71,8 +71,8 @@ func (i *inspection) checkNode(isShared bool) {
 		return
 	}
 	if !confines {
-		i.check(i.in.lacksIsolation(), "cannot isolate the programs of keys: allow a sandbox with its own network, or on Linux 6.12 set confine = true, which is weaker; "+
-			"if all tenants may read and change each other's data, set no-isolation = true")
+		i.check(i.in.lacksIsolation(), "cannot isolate the programs of keys: allow a sandbox with its own network, "+
+			"or on Linux 6.12 set confine = true, which is weaker; if all tenants may read and change each other's data, set no-isolation = true")
 		i.noteOpenPorts()
 	}
 	isKnown := i.in.Cluster != nil || !i.in.WasFounded
@@ -115,7 +115,8 @@ func (i *inspection) checkSandbox() {
 func (i *inspection) checkVariables() {
 	path := i.in.Path(VariablesPath)
 	had := i.facts.digests[path]
-	i.check(i.in.Variables == "" && had != "" && had != Digest(nil), "has variables in %s: copy it to %s, or write only a comment there", path, i.in.VariablesFile())
+	i.check(i.in.Variables == "" && had != "" && had != Digest(nil),
+		"has variables in %s: copy it to %s, or write only a comment there", path, i.in.VariablesFile())
 	if _, withheld := i.in.UnlistedVariables(); len(withheld) > 0 {
 		i.plan.note("programs get these variables only if the setting env lists them: %s", strings.Join(withheld, ", "))
 	}

@@ -202,7 +202,8 @@ func TestRemovedServiceKeepsItsData(t *testing.T) {
 	in := appliedWith(t, allTables)
 	in.Cluster.Services = []string{"default", "notes", "pages"}
 	in.edit(t, "[node]\n"+notesTable+pagesTable)
-	p := expectSteps(t, in, "m2: remove the settings and keys of assets; the data stays", "m3: remove the settings", "m2: restart the filter", "m3: restart the filter", "wait")
+	p := expectSteps(t, in, "m2: remove the settings and keys of assets; the data stays", "m3: remove the settings",
+		"m2: restart the filter", "m3: restart the filter", "wait")
 	if !slices.Equal(p.Changes, []string{"service assets: is removed"}) || strings.Contains(fmt.Sprint(p.Settings), "assets") {
 		t.Errorf("the changes are %q, and the record has %v", p.Changes, p.Settings)
 	}

@@ -21,15 +21,16 @@ var (
 // section, and typed those of the command that the user has run. Only the message's first line counts: the others may be a program's.
 func (s *Spec) Advise(message, advice string, servers map[string]*pflag.FlagSet, typed *pflag.FlagSet) string {
 	var named []string
+	service := s.chosenBy(typed)
 	advice = startWith.ReplaceAllStringFunc(advice, func(text string) string {
 		name := startWith.FindStringSubmatch(text)[1]
 		named = append(named, name)
-		return cmp.Or(s.howToSet(name, " = true", servers), text)
+		return cmp.Or(s.howToSet(service, name, " = true", servers), text)
 	})
 	message, _, _ = strings.Cut(message, "\n")
 	for _, match := range flagOrCommand.FindAllStringSubmatch(message+"; "+advice, -1) {
 		name := match[1]
-		how := s.howToSet(name, "", servers)
+		how := s.howToSet(service, name, "", servers)
 		if how == "" || typed.Lookup(name) != nil || slices.Contains(named, name) {
 			continue
 		}
@@ -39,8 +40,17 @@ func (s *Spec) Advise(message, advice string, servers map[string]*pflag.FlagSet,
 	return advice
 }
 
+// chosenBy returns the service that a command is about.
+func (s *Spec) chosenBy(typed *pflag.FlagSet) *Spec {
+	name, _ := typed.GetString("service") // some commands have no such flag
+	if i := slices.IndexFunc(s.Added, func(added *Spec) bool { return added.Name == name }); i >= 0 {
+		return s.Added[i]
+	}
+	return s
+}
+
 // howToSet returns "" unless exactly one section can have a flag. ifBool follows the name of a flag that is true or false.
-func (s *Spec) howToSet(name, ifBool string, servers map[string]*pflag.FlagSet) string {
+func (s *Spec) howToSet(service *Spec, name, ifBool string, servers map[string]*pflag.FlagSet) string {
 	var sections []string
 	for section, flags := range servers {
 		if flags.Lookup(name) != nil && !isReserved(section, name) {
@@ -50,8 +60,11 @@ func (s *Spec) howToSet(name, ifBool string, servers map[string]*pflag.FlagSet) 
 	if len(sections) != 1 {
 		return ""
 	}
-	place := fmt.Sprintf("below [%s] in", sections[0])
-	if line := s.Sections[sections[0]].Find(name).Line; line > 0 {
+	if sections[0] == Proxy || sections[0] == Control && !slices.Contains(settingsOfAdded, name) {
+		service = s // all services share the proxies and the members
+	}
+	place := "below " + service.Label(sections[0], "in")
+	if line := service.Sections[sections[0]].Find(name).Line; line > 0 {
 		place = fmt.Sprintf("in line %d of", line)
 	}
 	if servers[sections[0]].Lookup(name).Value.Type() == "bool" {
