@@ -35,7 +35,8 @@ const (
 // scratchKeys tries keys on a machine, as a client would see them.
 type scratchKeys struct {
 	session *connection.Session
-	keys    keyclient.Client
+	view    *ring.View
+	keys    keyclient.Client // zero with the state none, whose nodes take no requests about keys
 	node    api.NodeID
 	proxy   trial.Proxy
 }
@@ -54,9 +55,20 @@ func scratchCommand(name string, run func(scratchKeys) error) *cobra.Command {
 	command := &cobra.Command{Use: name + " NODE PROXY_ADDRESS...", Hidden: true, Args: cobra.MinimumNArgs(2)}
 	var proxy trial.Proxy
 	command.Flags().BoolVar(&proxy.NeedsHeader, "proxy-protocol", false, "begin with a PROXY header")
-	command.RunE = connection.AddFlags(command).WithKeys(func(s *connection.Session, keys keyclient.Client, args []string) error {
-		proxy.Addresses, s.Record.Cause = args[1:], "try a scratch key on "+args[0]
-		return run(scratchKeys{s, keys, api.NodeID(args[0]), proxy})
+	o := connection.AddFlags(command)
+	command.RunE = o.Run(func(s *connection.Session, args []string) error {
+		view, err := s.Client.Ring(s.Context())
+		if err != nil {
+			return err
+		}
+		try := func(s *connection.Session, keys keyclient.Client, args []string) error {
+			proxy.Addresses, s.Record.Cause = args[1:], "try a scratch key on "+args[0]
+			return run(scratchKeys{s, view, keys, api.NodeID(args[0]), proxy})
+		}
+		if view.Settings.State == api.StateNone {
+			return try(s, keyclient.Client{}, args)
+		}
+		return o.AtNodes(try)(s, args)
 	})
 	return command
 }
@@ -137,7 +149,7 @@ func creationOf(choice releasecall.Choice, list api.ProgramList) slotclient.Requ
 
 // try sends a request for a new key, and deletes the key.
 func (k scratchKeys) try(creation slotclient.Request) (response trial.Response, err error) {
-	ctx, view := k.session.Context(), k.keys.Nodes.View()
+	ctx, view := k.session.Context(), k.view
 	cluster, err := k.session.Client.Cluster(ctx)
 	if err != nil {
 		return response, err
