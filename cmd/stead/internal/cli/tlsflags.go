@@ -63,6 +63,10 @@ func (f *TLSFlags) LoadFor(process transport.Identity, dataDir string, logger *s
 	if process.Role == transport.RoleProxy && !IsFile(own.Cert) && IsFile(shared.Cert) {
 		own = shared
 	}
+	ofService := filesIn(f.Dir, pki.Request{Role: process.Role, Name: process.Name, Service: process.Service}.FileName())
+	if process.Service != "" && (IsFile(ofService.Cert) || !IsFile(own.Cert)) { // the certificates of the first service need not name it
+		own = ofService
+	}
 	return loadFiles(own, false, load)
 }
 

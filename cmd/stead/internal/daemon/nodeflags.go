@@ -74,7 +74,8 @@ func (f *NodeFlags) Complete(command *cobra.Command) (config nodesvc.Config, err
 	if config.Logger, err = f.Server.Logger(command); err != nil {
 		return config, err
 	}
-	if config.Security, err = f.Server.Security(config.Logger, transport.Identity{Role: transport.RoleNode, Name: f.id}, config.DataDir); err != nil {
+	identity := transport.Identity{Role: transport.RoleNode, Name: f.id, Service: config.ServiceName}
+	if config.Security, err = f.Server.Security(config.Logger, identity, config.DataDir); err != nil {
 		return config, err
 	}
 	f.Server.KeepRenewed(config.Security, config.Control, config.DataDir)
