@@ -38,7 +38,7 @@ func TestSeveralServices(t *testing.T) {
 
 	tables := strings.Replace(section(t, "operating/install.md", "Several services")[0],
 		`"pocketbase", "serve", "--http", "127.0.0.1:{port}", "--dir", "{data}"]`,
-		`"busybox", "httpd", "-f", "-p", "127.0.0.1:{port}", "-h", "/opt/notes"]`+"\nslots = 256", 1) + "port = 7510\n"
+		`"busybox", "httpd", "-f", "-p", "127.0.0.1:{port}", "-h", "/opt/notes"]`+"\nslots = 256", 1) + "\nport = 7510\n"
 	writeFile(t, filepath.Join(l.dir, "stead.toml"), readFile(t, filepath.Join(l.dir, "stead.toml"))+tables)
 	l.run(t, "echo SECRET=horse >stead-secrets/notes.service.env")
 	l.apply(t, "three more")
@@ -101,7 +101,8 @@ func (l *laptop) endsService(t *testing.T, table string) {
 	l.edit(t, table, "")
 	l.refuses(t, "stead setup apply --yes", "no longer has [services.assets]", "stead services remove assets")
 	l.servesAll(t)
-	l.run(t, "for id in m1 m2; do stead nodes remove $id --force --service assets; done; stead services remove assets")
+	l.run(t, `for i in 1 2; do ssh root@10.0.0.$i "systemctl stop 'stead-*@assets-m$i'" && stead nodes remove m$i --force --service assets; done
+		stead services remove assets`)
 	l.apply(t, "without assets", "--yes")
 	l.machines[0].run(t, "ls -d /var/lib/stead/removed-*/service-assets-m1 && test ! -e /etc/stead/services/assets && ! nft list ruleset | grep 7512")
 }
@@ -111,7 +112,7 @@ func (l *laptop) endsFirstNodes(t *testing.T) {
 	node, _, _ = strings.Cut(node, "\n\n")
 	l.edit(t, "\n[node]\n"+node, "")
 	l.refuses(t, "stead setup apply --yes", "to keep these nodes, write [node]")
-	l.run(t, "for id in m1 m2; do stead nodes remove $id --force; done")
+	l.run(t, "for i in 1 2; do ssh root@10.0.0.$i systemctl stop stead-program@m$i && stead nodes remove m$i --force; done")
 	l.apply(t, "without the first service's nodes", "--yes")
 	l.machines[0].run(t, "ls -d /var/lib/stead/removed-*/program-m1 && test ! -e /etc/stead/program.env")
 	l.run(t, `[ "$(curl -sS -H 'Host: ann.notes.example.com' http://10.0.0.1/)" = hello ]`)

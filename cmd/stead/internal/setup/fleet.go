@@ -3,6 +3,7 @@ package setup
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
@@ -66,9 +67,18 @@ func (f *fleet) runAll(ctx context.Context, step plan.Step, scripts []string) (o
 		if err != nil {
 			return "", err
 		}
-		if said := f.sessions[step.Machine].said; step.Warns && said != "" {
-			f.options.say("%s", plan.About(step.Service, said))
+		if step.Warns {
+			f.repeat(step.Service, f.sessions[step.Machine].said)
 		}
 	}
 	return output, nil
+}
+
+// repeat passes on what a script has said. Each line names the service, so the line in which a command names it is left out.
+func (f *fleet) repeat(service, said string) {
+	for line := range strings.Lines(said) {
+		if !strings.HasPrefix(line, "using the service ") {
+			f.options.say("%s", plan.About(service, strings.TrimSuffix(line, "\n")))
+		}
+	}
 }

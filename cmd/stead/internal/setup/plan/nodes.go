@@ -76,7 +76,7 @@ func (p *planner) restartNode(m spec.Machine) {
 	switch restarts := p.installer.update(m, wanted); {
 	case restarts && wanted.drain != "":
 		p.plan.note("each node is drained for at most %v (--drain-timeout), if another can take its slots; its restart ends the rooms that are left", p.in.DrainTimeout)
-	case restarts && !p.settings.hasSpareReplica():
+	case restarts && !p.settings.hasSpareReplica() && !p.in.Cluster.Settings.Cache:
 		p.plan.note("slots have no spare replica, so their requests wait or fail while their node restarts")
 	}
 }

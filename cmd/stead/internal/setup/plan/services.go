@@ -90,8 +90,10 @@ func (in *Input) checkDropped() error {
 	for _, name := range in.dropped() {
 		if slices.Contains(in.Cluster.Services, name) {
 			return fmt.Errorf("%s no longer has [services.%s], but the cluster has that service; nothing was changed\n"+
-				"to keep the service, put its table back; to end it, run this for each of its nodes: stead nodes remove ID --force --service %[2]s\n"+
-				"then run stead services remove %[2]s, and apply again; the nodes' data stays in /var/lib/stead/removed-*", spec.FileName, name)
+				"to keep the service, put its table back; to end it, run these commands and apply again, which sets its data aside:\n"+
+				"  systemctl stop 'stead-*@%[2]s-MACHINE'  # on each machine with a node of it\n"+
+				"  stead nodes remove ID --force --service %[2]s  # for each node\n"+
+				"  stead services remove %[2]s", spec.FileName, name)
 		}
 	}
 	return nil
