@@ -11,7 +11,7 @@ import (
 	"github.com/stead-io/stead/tests/cluster"
 )
 
-const runningUnits = `systemctl show --property Id,InvocationID stead-control stead-proxy 'stead-program@m?' `
+const runningUnits = `systemctl show --property Id,InvocationID stead-control stead-proxy stead-program@m1`
 
 // TestSeveralServices adds the services of docs/operating/install.md to a cluster, and takes a machine and a service away again.
 func TestSeveralServices(t *testing.T) {
@@ -101,7 +101,7 @@ func (l *laptop) endsService(t *testing.T, table string) {
 	l.edit(t, table, "")
 	l.refuses(t, "stead setup apply --yes", "no longer has [services.assets]", "stead services remove assets")
 	l.servesAll(t)
-	l.run(t, `for i in 1 2; do ssh root@10.0.0.$i "systemctl stop 'stead-*@assets-m$i'" && stead nodes remove m$i --force --service assets; done
+	l.run(t, `for i in 1 2; do ssh root@10.0.0.$i "systemctl stop 'stead-*@assets-m$i.service'" && stead nodes remove m$i --force --service assets; done
 		stead services remove assets`)
 	l.apply(t, "without assets", "--yes")
 	l.machines[0].run(t, "ls -d /var/lib/stead/removed-*/service-assets-m1 && test ! -e /etc/stead/services/assets && ! nft list ruleset | grep 7512")

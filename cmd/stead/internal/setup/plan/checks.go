@@ -39,7 +39,10 @@ func (in *Input) checkIdentity() error {
 
 // checkSettings refuses changes that are impossible or would leave state behind.
 func (in *Input) checkSettings() error {
-	c, control := in.Cluster, with(in.Sections[spec.Control], "state", string(in.State()))
+	c, control := in.Cluster, in.Sections[spec.Control]
+	if in.IsAdded() || len(in.NodeMachines()) > 0 { // without nodes, any state fits
+		control = with(control, "state", string(in.State()))
+	}
 	origin := "the cluster was founded"
 	if in.IsAdded() {
 		origin, control = "the service was added", with(control, "stateless", strconv.FormatBool(in.IsStateless()))

@@ -91,7 +91,7 @@ func (in *Input) checkDropped() error {
 		if slices.Contains(in.Cluster.Services, name) {
 			return fmt.Errorf("%s no longer has [services.%s], but the cluster has that service; nothing was changed\n"+
 				"to keep the service, put its table back; to end it, run these commands and apply again, which sets its data aside:\n"+
-				"  systemctl stop 'stead-*@%[2]s-MACHINE'  # on each machine with a node of it\n"+
+				"  systemctl stop 'stead-*@%[2]s-MACHINE.service'  # on each machine with a node of it\n"+
 				"  stead nodes remove ID --force --service %[2]s  # for each node\n"+
 				"  stead services remove %[2]s", spec.FileName, name)
 		}

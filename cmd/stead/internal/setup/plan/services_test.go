@@ -209,6 +209,13 @@ func TestRemovedServiceKeepsItsData(t *testing.T) {
 	}
 }
 
+func TestFirstServiceWithoutNodes(t *testing.T) {
+	in := appliedWith(t, allTables)
+	in.Cluster.NodeList.Nodes, in.Cluster.Settings.State, in.Cluster.Settings.Replicas = nil, api.StateNone, 1
+	in.edit(t, notesTable+assetsTable+pagesTable)
+	expectSteps(t, in, "m1: remove the node's settings", "m2: remove the node's settings", "m3: remove the node's settings")
+}
+
 func TestRecoveryOfOneService(t *testing.T) {
 	in := appliedWith(t, allTables)
 	in.dropFirst()
