@@ -5,6 +5,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/history"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
@@ -97,6 +98,15 @@ func TestStatelessServiceIsNoCache(t *testing.T) {
 	h.spread("n1")
 	if epoch := h.state.Nodes.Get("n1").CacheEpoch; epoch != 0 {
 		t.Errorf("the node has the cache epoch %d", epoch)
+	}
+	h.must(ringstate.Register{Registration: node("n2", 2)})
+	h.spread("n1", "n2")
+	spread := h.newest()
+	h.status("n2", api.NodeDown)
+	for _, change := range []*history.Change{spread, h.newest()} {
+		if change.Progress.Done == 0 || change.Lossy || change.LeavesState > 0 {
+			t.Errorf("slots must move, and leave no state: %+v", change)
+		}
 	}
 	h.refuse(api.CodeConflict, ringstate.Settings{Keys: []string{"url"}, Force: true})
 	h.refuse(api.CodeConflict, ringstate.Settings{Cache: new(false)})

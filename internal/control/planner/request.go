@@ -317,7 +317,8 @@ func preview(state *fsm.State, command ringstate.ApplyPlan, loads *balance.Loads
 	for _, node := range plan.Nodes {
 		plan.Minimum += max(0, node.After-node.Before)
 		known := state.Nodes.Get(node.ID)
-		if !state.HandsOver() && (node.Fate == "remove" || known != nil && known.Status == api.NodeDown) {
+		isGone := node.Fate == "remove" || known != nil && known.Status == api.NodeDown
+		if isGone && !state.HandsOver() && !state.Settings.IsStateless() {
 			plan.Lossy += node.Leaves
 		}
 	}

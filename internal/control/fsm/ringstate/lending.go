@@ -97,7 +97,10 @@ func (t *Txn) lendSlots() {
 			}
 		}
 		if moved > 0 {
-			change.Progress, change.LeavesState, change.Lossy = api.Progress{Done: moved, Total: moved}, moved, isLossy
+			change.Progress = api.Progress{Done: moved, Total: moved}
+		}
+		if moved > 0 && t.hasState() {
+			change.LeavesState, change.Lossy = moved, isLossy
 		}
 	}
 }

@@ -174,7 +174,7 @@ func (Register) replaceStore(t *Txn, node *Node, losesState bool) {
 		lost++
 	}
 	change := t.changes.AddJoin("replace", node.Registration.ID, node.ResetsOnDown()) // the planner may give it slots back
-	change.Lossy = losesState && lost > 0
+	change.Lossy = losesState && lost > 0 && t.hasState()
 	change.Detail = fmt.Sprintf("another store; %d slots begin empty", lost)
 	if !losesState {
 		change.Detail = "another store than was restored"

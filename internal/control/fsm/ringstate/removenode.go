@@ -64,8 +64,8 @@ func (c Remove) recordRemoval(t *Txn, plan bool, lost int) *history.Change {
 		status = api.ChangePending
 	}
 	change := t.changes.Add("remove", c.Node, status)
-	change.Lossy, change.LeavesState = lost > 0, lost
-	if lost > 0 {
+	if lost > 0 && t.hasState() {
+		change.Lossy, change.LeavesState = true, lost
 		change.Detail = fmt.Sprintf("%d slots were given up with it", lost)
 	}
 	return change

@@ -130,8 +130,10 @@ func (t *Txn) finishPlanned(ids []api.ChangeID, rows []ring.NodeIndex, flipped f
 			}
 			moved := change.Progress.Total + flipped.total // the command that made the change may have lent slots
 			change.Progress = api.Progress{Done: moved, Total: moved}
-			change.Lossy = change.Lossy || flipped.lossy
-			change.LeavesState += flipped.leavesState
+			if t.hasState() {
+				change.Lossy = change.Lossy || flipped.lossy
+				change.LeavesState += flipped.leavesState
+			}
 			t.changes.Cause, t.changes.Result = change.Cause(), change.ID
 		})
 	}
