@@ -3,6 +3,7 @@ package api
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -132,7 +133,23 @@ func (s Settings) Validate() *Problem {
 	if len(s.Keys) == 0 && !s.IsStateless() {
 		return NewProblem(CodeInvalid, "1 to %d key rules are needed, not 0; only a stateless service has none", KeyRulesMax).InField("keys")
 	}
+	if !s.Cache && s.hasRule(KeyFromJSONPrefix) {
+		return NewProblem(CodeInvalid, "a %s rule is only for caches, because different requests share its key", KeyFromJSONPrefix).InField("keys")
+	}
 	return ValidateKeyRules(s.Keys)
+}
+
+func (s Settings) hasRule(source KeySource) bool {
+	return slices.ContainsFunc(s.Keys, func(rule string) bool { return strings.HasPrefix(rule, string(source)+":") })
+}
+
+// ForKeyless returns what becomes of a request to which no rule applies. That is NoKey, except among caches with a rule on the body: any
+// of them can serve a body in which that rule finds nothing.
+func (s Settings) ForKeyless() NoKey {
+	if s.NoKey == NoKeyReject && s.Cache && (s.hasRule(KeyFromJSON) || s.hasRule(KeyFromJSONPrefix)) {
+		return NoKeyAny
+	}
+	return s.NoKey
 }
 
 func (s Settings) validateReplication() *Problem {
@@ -165,6 +182,9 @@ func (s Settings) KeyRules() ([]KeyRule, *Problem) {
 	if problem == nil {
 		problem = s.NoKey.Validate()
 	}
+	for i := range rules {
+		rules[i].IsLenient = s.Cache && rules[i].ReadsBody()
+	}
 	if problem == nil && s.NoKey == NoKeySticky {
 		rules = append(rules, KeyRule{Source: KeyFromCookie, Name: KeyCookie})
 	}
@@ -173,9 +193,9 @@ func (s Settings) KeyRules() ([]KeyRule, *Problem) {
 
 // MovesKeys compares the settings with the next ones. If a request could have another key with those, it returns the name
 // of the setting that is the reason, keys or no_key. It returns "" if every request that has a key keeps it. That is the
-// case if rules are only added after the others, and requests to which none of the others applies are rejected so far.
+// case if rules are only added after the others, and requests to which none of the others applies are rejected so far, or get a new key.
 func (s Settings) MovesKeys(next Settings) string {
-	added := s.NoKey == NoKeyReject && len(next.Keys) > len(s.Keys) && slices.Equal(next.Keys[:len(s.Keys)], s.Keys)
+	added := (s.NoKey == NoKeyReject || s.NoKey == NoKeyNew) && len(next.Keys) > len(s.Keys) && slices.Equal(next.Keys[:len(s.Keys)], s.Keys)
 	switch {
 	case !added && !slices.Equal(next.Keys, s.Keys):
 		return "keys"

@@ -52,7 +52,7 @@ func TestSettingsValidate(t *testing.T) {
 func TestSettingsEqual(t *testing.T) {
 	full := validSettings()
 	full.MinInSync, full.OnLastCopy, full.Direct, full.Balance = 1, api.OnLastCopyWait, api.DirectMin, api.BalanceLoad
-	full.DiskMargin, full.Cache, full.AutoReplicas, full.AutoMinInSync = true, true, true, true
+	full.DiskMargin, full.Cache, full.AutoReplicas, full.AutoMinInSync, full.Added = true, true, true, true, true
 	raw, err := json.Marshal(full)
 	if err != nil {
 		t.Fatal(err)

@@ -3,6 +3,7 @@ package api
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -118,6 +119,21 @@ func parseJSONRule(pointer string) (KeyRule, error) {
 		}
 	}
 	return KeyRule{Name: pointer}, nil
+}
+
+// JSONPrefixMax is the highest number in a json-prefix rule.
+// Limit (requests): the bytes of a value that a `json-prefix:` rule takes.
+const JSONPrefixMax = 64 << 10
+
+func parseJSONPrefixRule(text string) (KeyRule, error) {
+	number, pointer, _ := strings.Cut(text, ":")
+	length, err := strconv.Atoi(number)
+	if err != nil || length < 1 || length > JSONPrefixMax || strconv.Itoa(length) != number {
+		return KeyRule{}, fmt.Errorf("write a number of bytes from 1 to %d before the pointer, as in json-prefix:512:/prompt", JSONPrefixMax)
+	}
+	rule, err := parseJSONRule(pointer)
+	rule.Length = length
+	return rule, err
 }
 
 func isPointerText(pointer string) bool {

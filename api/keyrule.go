@@ -17,6 +17,8 @@ const (
 	KeyFromHost   KeySource = "host"
 	KeyFromJSON   KeySource = "json"
 	KeyFromURL    KeySource = "url"
+	// KeyFromJSONPrefix is only for caches.
+	KeyFromJSONPrefix KeySource = "json-prefix"
 )
 
 // KeyRule is one parsed rule of Settings.Keys.
@@ -31,6 +33,7 @@ const (
 //	host:{key}.example.com     one label of the host name, in lower case
 //	host:{key...}.example.com  all labels before the suffix, in lower case; without a suffix, the host name
 //	json:/user/id              the string or integer at that JSON pointer (RFC 6901) in the body
+//	json-prefix:512:/messages  a hash of the first 512 bytes of any value at that pointer, as they are written
 //	url                        host, path and query, such as example.com/a?b=1; of a long URL, a prefix and a hash
 //
 // These are the meanings of stored rules. A cluster rewrites some rules before it stores them; see [StoredKeyRulesAt].
@@ -43,7 +46,13 @@ type KeyRule struct {
 	Subtree bool   // {rest...}: a path matches, too, if it continues with "/" after Suffix
 
 	PlusIsSpace bool // +space: a '+' in the value of the query parameter is a space
+	Length      int  // of a json-prefix rule, in bytes
+	// IsLenient says that a rule on the body does not apply where it would refuse the request. Settings.KeyRules sets it among caches.
+	IsLenient bool
 }
+
+// ReadsBody reports whether the rule looks for the key in the body.
+func (r KeyRule) ReadsBody() bool { return r.Source == KeyFromJSON || r.Source == KeyFromJSONPrefix }
 
 // keyRuleKind describes the key rules with one source.
 type keyRuleKind struct {
@@ -69,10 +78,11 @@ var keyRuleKinds = [...]keyRuleKind{
 	{KeyFromHost, 4, "host:{key}.example.com", "the name in Host", parseHostRule},
 	{KeyFromJSON, 4, "json:/pointer", "the body at ", parseJSONRule},
 	{KeyFromURL, CacheLevel, "url", "the URL", parseURLRule},
+	{KeyFromJSONPrefix, FreshKeysLevel, "json-prefix:512:/pointer", "the body at ", parseJSONPrefixRule},
 }
 
 // noKeyLevels lists the values of NoKey, with the FSM level that the cluster needs for each.
-var noKeyLevels = map[NoKey]int{NoKeyReject: 1, NoKeyAny: 1, NoKeySticky: 4}
+var noKeyLevels = map[NoKey]int{NoKeyReject: 1, NoKeyAny: 1, NoKeySticky: 4, NoKeyNew: FreshKeysLevel}
 
 func keyRuleKindOf(source KeySource) (keyRuleKind, bool) {
 	for _, kind := range keyRuleKinds {
@@ -181,6 +191,8 @@ const (
 	// NoKeySticky gives the client its own key, in a cookie. Its name is KeyCookie, unless the proxies are configured to use
 	// another one. The proxy reads that cookie only if no key rule applies.
 	NoKeySticky NoKey = "sticky"
+	// NoKeyNew gives the request a random key of 32 hex digits. A server that names what it creates by that key gets the later requests for it.
+	NoKeyNew NoKey = "new"
 )
 
 // KeyCookie is the default name of the cookie with a key that a proxy generated for the client.
@@ -189,7 +201,7 @@ const KeyCookie = "stead-key"
 // Validate refuses any other value than those above.
 func (n NoKey) Validate() *Problem {
 	if noKeyLevels[n] == 0 {
-		return NewProblem(CodeInvalid, "%q is none of reject, any, sticky", Truncate(string(n))).InField("no_key")
+		return NewProblem(CodeInvalid, "%q is none of reject, any, sticky, new", Truncate(string(n))).InField("no_key")
 	}
 	return nil
 }

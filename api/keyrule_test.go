@@ -130,7 +130,10 @@ func TestParseKeyRules(t *testing.T) {
 		}
 	}
 	f([]string{"header:X-Shard-Key", "path:/kv/{key}"}, "")
-	f(nil, "keys")
+	f(nil, "") // of a stateless service
+	f([]string{"json-prefix:512:/a:b"}, "")
+	f([]string{"json-prefix:/a"}, "keys[0]")
+	f([]string{"json-prefix:65537:/a"}, "keys[0]")
 	f(make([]string, api.KeyRulesMax+1), "keys")
 	f([]string{"query:a", ""}, "keys[1]")
 	f([]string{"query:a", "query:" + strings.Repeat("b", api.KeyRuleLengthMax)}, "keys[1]")

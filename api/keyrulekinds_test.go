@@ -8,7 +8,7 @@ func TestKeyRuleLevels(t *testing.T) {
 	levels := map[KeySource]int{
 		KeyFromHeader: 1, KeyFromPath: 1, KeyFromQuery: 1,
 		KeyFromCookie: 4, KeyFromHost: 4, KeyFromJSON: 4,
-		KeyFromURL: 17,
+		KeyFromURL: 17, KeyFromJSONPrefix: 18,
 	}
 	if len(keyRuleKinds) != len(levels) {
 		t.Errorf("there are %d kinds of key rules, and this test knows %d", len(keyRuleKinds), len(levels))

@@ -49,6 +49,8 @@ const (
 	CacheEpochLevel = 18
 	// ServicesLevel is the level from which on a cluster can have several services, and routes.
 	ServicesLevel = 18
+	// FreshKeysLevel is the level from which on a service can have no-key=new, and the key rule json-prefix.
+	FreshKeysLevel = 18
 )
 
 // NextLevel says when a cluster gets a higher level by itself.

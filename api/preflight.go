@@ -12,6 +12,6 @@ func IsPreflight(method string, hasHeader func(name string) bool) bool {
 func (s Settings) PassesPreflights() bool {
 	rules, _ := ParseKeyRules(s.Keys) // the control plane has checked them
 	return slices.ContainsFunc(rules, func(rule KeyRule) bool {
-		return rule.Source == KeyFromHeader || rule.Source == KeyFromCookie || rule.Source == KeyFromJSON
+		return rule.Source == KeyFromHeader || rule.Source == KeyFromCookie || rule.ReadsBody()
 	})
 }

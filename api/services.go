@@ -95,9 +95,10 @@ func (s Settings) IsStateless() bool { return s.Cache && s.NoKey == NoKeyAny && 
 type Service struct {
 	Name string `json:"name"`
 	// Cluster is the service's own id. Its rings and nodes have it where those of the first service have the id of the cluster.
-	Cluster   ClusterID `json:"cluster"`
+	// It and State are missing only for a service that was removed earlier.
+	Cluster   ClusterID `json:"cluster,omitempty"`
 	Routes    []string  `json:"routes,omitempty"`
-	State     State     `json:"state"`
+	State     State     `json:"state,omitempty"`
 	Cache     bool      `json:"cache,omitempty"`
 	Stateless bool      `json:"stateless,omitempty"`
 	Nodes     NodeCount `json:"nodes"`

@@ -21,6 +21,7 @@ type route struct {
 	keyRequest shardkey.Request // what the key is read from; the key is in headers
 	keyInBody  bool             // the request can only be routed once its body has been read
 	sticky     stickyKey        // for a client that sent no key
+	freshKey   []byte           // of no-key=new; a request that is routed again keeps it
 }
 
 // end clears the route for the next request.
@@ -28,7 +29,7 @@ func (r *route) end() {
 	r.endAtCache()
 	r.destination = destination{handler: r.handler}
 	r.keyRequest.Target, r.keyRequest.Headers, r.keyRequest.Body = nil, nil, nil
-	r.keyInBody, r.sticky.key = false, nil
+	r.keyRequest.IsCut, r.keyInBody, r.sticky.key, r.freshKey = false, false, nil, nil
 }
 
 // find finds key, slot and node by the current ring.
@@ -66,13 +67,18 @@ func (r *route) findKey() ([]byte, *api.Problem) {
 	if err == nil {
 		return key, nil
 	}
-	noKey := r.ring.View.Settings.NoKey
+	noKey := r.ring.View.Settings.ForKeyless()
 	switch lacksKey := err == shardkey.ErrNoKey || err == shardkey.ErrNoAlarmsKey; {
 	case lacksKey && noKey == api.NoKeySticky:
 		return r.stickyKey(), nil
 	case err != shardkey.ErrNoKey:
 	case noKey == api.NoKeyAny, (r.isPreflight() || r.isPurge()) && !isReserved(r.keyRequest.Target):
 		return nil, nil
+	case noKey == api.NoKeyNew:
+		if r.freshKey == nil {
+			r.freshKey = r.ring.FreshKey()
+		}
+		return r.freshKey, nil
 	}
 	var problem *api.Problem
 	errors.As(err, &problem)

@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"bytes"
 	"errors"
 	"time"
 
@@ -189,7 +190,11 @@ func (d *delivery) readBody() *api.Problem {
 		}
 		return nil
 	}
-	body, err := d.body.BufferAll(shardkey.BodyMax)
+	buffer := d.body.BufferAll
+	if d.route.ring.View.Settings.Cache { // its rules are lenient
+		buffer = d.body.BufferBeginning
+	}
+	body, err := buffer(shardkey.BodyMax)
 	if errors.Is(err, upstream.ErrBodyTooLarge) && d.handler.settings.current().BodyMax > shardkey.BodyMax {
 		d.client.conn.DisableKeepAlive()
 		return shardkey.BodyTooLong()
@@ -201,7 +206,10 @@ func (d *delivery) readBody() *api.Problem {
 	if err != nil {
 		return d.client.failed(err)
 	}
-	d.route.keyRequest.Body, d.route.keyRequest.Length = body, int64(len(body))
+	key := &d.route.keyRequest
+	if key.Body, key.Length, key.IsCut = body, int64(len(body)), !d.body.AtEOF(); key.IsCut { // sending the rest reuses the buffer
+		key.Body, key.Length = bytes.Clone(body), d.body.Length
+	}
 	return d.route.find()
 }
 

@@ -86,7 +86,7 @@ func (c *tcpConn) findKey() ([]byte, *api.Problem) {
 		return key, problem
 	}
 	switch c.to.ring.View.Settings.NoKey {
-	case api.NoKeyAny:
+	case api.NoKeyAny, api.NoKeyNew: // no node could read the key
 		return nil, nil
 	case api.NoKeySticky: // the address stands in for the cookie
 		return c.addressKey(), nil

@@ -88,17 +88,16 @@ func (x *delivery) deliver() (*http.Response, error) {
 // route finds key, slot and node by the current ring.
 func (x *delivery) route() error {
 	x.ring = x.transport.routes.Ring()
-	request := shardkey.Request{Target: []byte(x.request.URL.RequestURI()), Headers: fieldsOf(x.request), Length: x.body.length()}
-	key, _, err := shardkey.Extract(x.ring.Rules, &request)
-	if errors.Is(err, shardkey.ErrNeedsBody) {
-		if request.Body, err = x.body.readAll(shardkey.BodyMax); err != nil {
-			return err
+	key, err := x.findKey()
+	if errors.Is(err, shardkey.ErrNoKey) {
+		switch x.ring.View.Settings.ForKeyless() {
+		case api.NoKeyAny:
+			return x.routeAnywhere()
+		case api.NoKeyNew:
+			if key, err = x.key, nil; key == nil { // a request that is routed again keeps its key
+				key = x.ring.FreshKey()
+			}
 		}
-		request.Length = int64(len(request.Body))
-		key, _, err = shardkey.Extract(x.ring.Rules, &request)
-	}
-	if errors.Is(err, shardkey.ErrNoKey) && x.ring.View.Settings.NoKey == api.NoKeyAny {
-		return x.routeAnywhere()
 	}
 	if err != nil {
 		return err
@@ -112,6 +111,21 @@ func (x *delivery) route() error {
 		return errGivenUp
 	}
 	return nil
+}
+
+// findKey applies the key rules. It reads the body if they need it.
+func (x *delivery) findKey() ([]byte, error) {
+	request := shardkey.Request{Target: []byte(x.request.URL.RequestURI()), Headers: fieldsOf(x.request), Length: x.body.length()}
+	key, _, err := shardkey.Extract(x.ring.Rules, &request)
+	if !errors.Is(err, shardkey.ErrNeedsBody) {
+		return key, err
+	}
+	if request.Body, request.IsCut, err = x.body.readBeginning(shardkey.BodyMax); err != nil {
+		return nil, err
+	}
+	request.Length = int64(len(request.Body))
+	key, _, err = shardkey.Extract(x.ring.Rules, &request)
+	return key, err
 }
 
 func (x *delivery) routeAnywhere() error {

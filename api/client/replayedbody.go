@@ -7,8 +7,6 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
-
-	"github.com/stead-io/stead/internal/shardkey"
 )
 
 // replayMax is the length of a body that is kept so that it can be sent again, unless the request has GetBody.
@@ -56,21 +54,15 @@ func (b *replayedBody) isReplayable() bool {
 	return b == nil || b.isWhole || !b.isSent.Load() || b.request.GetBody != nil
 }
 
-// readAll returns the body if it has at most limit bytes.
-func (b *replayedBody) readAll(limit int) ([]byte, error) {
+// readBeginning returns the body, or more than limit bytes of it if it is longer.
+func (b *replayedBody) readBeginning(limit int) (data []byte, isCut bool, err error) {
 	if b == nil {
-		return nil, nil
+		return nil, false, nil
 	}
-	if b.isWhole {
-		return b.kept, nil
+	if !b.isWhole && len(b.kept) <= limit && !b.isSent.Load() {
+		err = b.keep(limit)
 	}
-	if err := b.keep(limit); err != nil {
-		return nil, err
-	}
-	if !b.isWhole {
-		return nil, shardkey.BodyTooLong()
-	}
-	return b.kept, nil
+	return b.kept, !b.isWhole, err
 }
 
 // keep reads up to limit bytes in advance.

@@ -12,7 +12,9 @@ import (
 
 func TestTransportOfService(t *testing.T) {
 	says := func(text string) string {
-		return serve(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, text+r.Header.Get(api.HeaderService)) }).URL
+		return serve(t, func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.WriteString(w, text+r.Header.Get(api.HeaderService))
+		}).URL
 	}
 	first, blog := says("first"), says("blog")
 	ofFirst := member(full(twoNodes(t, api.NoKeyAny, first, first)), nil)

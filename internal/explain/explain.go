@@ -53,11 +53,11 @@ func WithHostKey(view *ring.View, request *wire.Request, body []byte, cookie, ho
 		found.Rule, by = string(api.KeyFromCookie)+":"+cookie, fmt.Sprintf("rule %d of %d", len(rules), len(rules))
 	}
 	isPreflight := request.Length == 0 && api.IsPreflight(string(request.Method), headers.has) && view.Settings.PassesPreflights()
-	if key == nil && isPreflight && view.Settings.NoKey == api.NoKeyReject && err == shardkey.ErrNoKey {
+	if key == nil && isPreflight && view.Settings.NoKey != api.NoKeySticky && view.Settings.NoKey != api.NoKeyAny && err == shardkey.ErrNoKey {
 		return api.Explanation{Why: "no rule applies, and a browser's preflight goes to any node that is up"}, nil
 	}
 	if key == nil {
-		return explainKeyless(view.Settings.NoKey, cookie, err)
+		return explainKeyless(view.Settings.ForKeyless(), cookie, err)
 	}
 	found.Location = view.Location(key)
 	found.Why = fmt.Sprintf("%s names the key, its hash falls in slot %d of %d, ", by, found.Slot, view.Table.Bits.Slots()) + describe(found.Location)
@@ -119,6 +119,8 @@ func explainKeyless(noKey api.NoKey, cookie string, err error) (found api.Explan
 	switch {
 	case noKey == api.NoKeyAny && err == shardkey.ErrNoKey:
 		found.Why = "no rule applies, and the cluster sends such requests to any node that is up (no-key=any)"
+	case noKey == api.NoKeyNew && err == shardkey.ErrNoKey:
+		found.Why = "no rule applies, and the cluster gives each such request a random key (no-key=new)"
 	case noKey == api.NoKeySticky:
 		found.Why = "no rule applies, and the cluster gives such clients a key of their own, in the cookie " + cookie + " (no-key=sticky)"
 	default:

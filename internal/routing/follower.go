@@ -19,7 +19,9 @@ var (
 	ErrUnknownRules = errors.New("this proxy does not know the key rules")
 )
 
-func isOfRules(err error) bool { return errors.Is(err, ErrOtherRules) || errors.Is(err, ErrUnknownRules) }
+func isOfRules(err error) bool {
+	return errors.Is(err, ErrOtherRules) || errors.Is(err, ErrUnknownRules)
+}
 
 // Control is the part of the control plane that rings come from.
 type Control interface {

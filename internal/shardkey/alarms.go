@@ -28,7 +28,7 @@ func isForAlarms(target []byte) bool {
 // alarmsKey returns the key of a request for alarms. rules do not apply to it if they read its path or body.
 func (r *Request) alarmsKey(rules []api.KeyRule) (key []byte, rule int, err error) {
 	for i := range rules {
-		if source := rules[i].Source; source == api.KeyFromPath || source == api.KeyFromURL || source == api.KeyFromJSON {
+		if source := rules[i].Source; source == api.KeyFromPath || source == api.KeyFromURL || rules[i].ReadsBody() {
 			continue
 		}
 		if key, applies, problem := r.apply(&rules[i]); problem != nil {

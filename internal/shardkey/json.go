@@ -15,7 +15,7 @@ const BodyMax = 256 << 10
 // doubles.
 const integerMax = 1<<53 - 1
 
-// fromJSON extracts the key from a JSON body. The rule does not apply to other bodies, nor to those without the member.
+// fromJSON extracts the key from a JSON body. The rule does not apply to other bodies, nor to those in which the member is missing or null.
 func (r *Request) fromJSON(rule *api.KeyRule) (key []byte, applies bool, problem *api.Problem) {
 	if r.Length == 0 {
 		return nil, false, nil
@@ -24,7 +24,7 @@ func (r *Request) fromJSON(rule *api.KeyRule) (key []byte, applies bool, problem
 	switch {
 	case !isJSON:
 		return nil, problem != nil, problem
-	case r.Length > BodyMax:
+	case r.Length > BodyMax || r.IsCut:
 		return nil, true, BodyTooLong()
 	case r.Length != int64(len(r.Body)):
 		return nil, true, needsBody
@@ -33,7 +33,7 @@ func (r *Request) fromJSON(rule *api.KeyRule) (key []byte, applies bool, problem
 	switch {
 	case fault != "":
 		return nil, true, bad("the key cannot be read from the JSON in the body: %s", fault)
-	case value == nil:
+	case value == nil || string(value) == "null":
 		return nil, false, nil
 	case value[0] == '"':
 		return r.fromString(value, rule)

@@ -70,7 +70,7 @@ func TestJSONKeys(t *testing.T) {
 	f("/a/id", `{"a":{"id":"x"},"a":{}}`, "bad_key")
 	f("/a/id", `{"a":{"id":"x"},"A":{}}`, "bad_key")
 	f("/a/id", `{"a":{"id":"x"},"b":{"c":1,"c":2},"c":0,"c":0}`, "0:x")
-	f("/id", `{"id":null}`, "bad_key")
+	f("/id", `{"id":null}`, "no_key")
 	f("/id", `{"id":true}`, "bad_key")
 	f("/id", `{"id":{}}`, "bad_key")
 	f("/id", `{"id":["x"]}`, "bad_key")

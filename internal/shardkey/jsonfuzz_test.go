@@ -16,6 +16,7 @@ import (
 type node struct {
 	scalar  any
 	object  bool
+	isNull  bool
 	names   []string
 	entries []node
 }
@@ -27,7 +28,7 @@ func readNode(decoder *json.Decoder) node {
 	}
 	delim, nested := token.(json.Delim)
 	if !nested {
-		return node{scalar: token}
+		return node{scalar: token, isNull: token == nil}
 	}
 	n := node{object: delim == '{'}
 	for decoder.More() {
@@ -86,7 +87,7 @@ func expected(pointer, body string) string {
 	switch {
 	case ambiguous:
 		return "bad_key"
-	case value == nil:
+	case value == nil, value.isNull:
 		return "no_key"
 	}
 	key := ""

@@ -28,6 +28,8 @@ type jsonScanner struct {
 	depth int
 	found []byte // text of the value, or nil
 	fault string
+	// prefix, if not 0, is the number of bytes of the value that are wanted; see takePrefix.
+	prefix int
 }
 
 // findJSON returns the text of the value at a pointer (RFC 6901), or nil if there is none. It returns a fault if the
@@ -50,6 +52,10 @@ func findJSON(text []byte, pointer string) (value []byte, fault string) {
 // value scans one value. onPath reports whether it is the value at the pointer, or contains that one.
 func (s *jsonScanner) value(pointer string, onPath bool) bool {
 	start := s.at
+	if onPath && pointer == "" && s.prefix > 0 {
+		s.takePrefix()
+		return false
+	}
 	if !s.skipValue(pointer, onPath && pointer != "") {
 		return false
 	}

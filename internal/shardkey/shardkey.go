@@ -38,6 +38,8 @@ type Request struct {
 	Length int64
 	// Body is the whole body, if it has been read; see ErrNeedsBody.
 	Body []byte
+	// IsCut says that Body is only the beginning of the body. Only lenient rules accept that.
+	IsCut bool
 	// HostKey is the key for which the request's host is listed, or nil.
 	HostKey []byte
 
@@ -51,8 +53,8 @@ const RuleOfHost = -2
 var ErrNoKey error = api.NewProblem(api.CodeNoKey, "no key rule of the cluster applies to the request").
 	WithNext("stead cluster show lists the rules; stead explain applies them to a request")
 
-// ErrNeedsBody means that a rule needs the body, which has not been read. The body has at most BodyMax bytes, if its
-// length is known.
+// ErrNeedsBody means that a rule needs the body, which has not been read. If it is longer than BodyMax, its beginning is
+// enough; see Request.IsCut.
 var ErrNeedsBody error = needsBody
 
 var needsBody = api.NewProblem(api.CodeNoKey, "the key is in the body, which is missing").
@@ -78,7 +80,9 @@ var needsBody = api.NewProblem(api.CodeNoKey, "the key is in the body, which is 
 //     or a byte outside ASCII.
 //   - With host:, the name ends with a dot, or a label contains anything except letters, digits, - and _.
 //   - With json:, the body is compressed or nested too deeply, a name differs from the rule's only in case, or the value is neither a
-//     string nor an integer within ±(2^53 - 1).
+//     string nor an integer within ±(2^53 - 1). A value that is null counts as absent.
+//
+// A lenient rule does not apply in these cases.
 //
 // With the rule url, an HTTP/1.0 request without Host has a key such as /a?b=1, and OPTIONS * has one such as example.com*.
 func Extract(rules []api.KeyRule, request *Request) (key []byte, rule int, err error) {
@@ -101,6 +105,9 @@ func extractByRules(rules []api.KeyRule, request *Request) (key []byte, rule int
 	}
 	for i := range rules {
 		key, applies, problem := request.apply(&rules[i])
+		if problem != nil && problem != needsBody && rules[i].IsLenient {
+			continue
+		}
 		if problem != nil {
 			return nil, i, problem
 		}
@@ -125,6 +132,8 @@ func (r *Request) apply(rule *api.KeyRule) (key []byte, applies bool, problem *a
 		return r.fromHost(rule)
 	case api.KeyFromJSON:
 		return r.fromJSON(rule)
+	case api.KeyFromJSONPrefix:
+		return r.fromJSONPrefix(rule)
 	case api.KeyFromURL:
 		return r.fromURL(rule)
 	default:

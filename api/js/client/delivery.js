@@ -110,17 +110,22 @@ class Delivery {
   /** Returns the request's key, or undefined if it has none and needs none. */
   async #findKey() {
     const { path: target, headers, body } = this.request
-    const find = () => findKey(this.#ring.rules, { target, headers: Object.entries(headers), length: body?.length ?? 0, body: body?.whole }).key
+    const { cache: isLenient, keys, no_key: noKey } = this.#ring.settings
+    const find = (length = body?.length ?? 0) => findKey(this.#ring.rules, { target, headers: Object.entries(headers), length, body: body?.whole, isLenient }).key
     try {
       try {
         return find()
       } catch (error) {
         if (error !== needsBody || !body) throw error
-        await body.read(bodyMax)
-        return find()
+        return await body.read(bodyMax).then(() => find(), (failure) => {
+          if (failure?.code !== 'too_large') throw failure
+          return find(Infinity)
+        })
       }
     } catch (error) {
-      if (isNoKey(error) && this.#ring.settings.no_key === 'any' && !isForAlarms(target)) return undefined
+      if (!isNoKey(error) || isForAlarms(target)) throw error
+      if (noKey === 'new') return this.#key ?? this.#ring.freshKey()
+      if (noKey === 'any' || (noKey === 'reject' && isLenient && keys?.some((rule) => rule.startsWith('json:')))) return undefined
       throw error
     }
   }

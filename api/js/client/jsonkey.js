@@ -8,7 +8,7 @@ const depthMax = 100
 const bad = (fault) => new Problem('bad_key', `the key cannot be read from the JSON in the body: ${fault}`)
 
 /**
- * Returns the string or integer at a JSON pointer (RFC 6901), with one character for each byte, or undefined if there is none. It throws
+ * Returns the string or integer at a JSON pointer (RFC 6901), with one character for each byte, or undefined if there is none, or null. It throws
  * a Problem if two programs could find different values.
  * @param {Uint8Array} body
  * @param {string} pointer
@@ -22,7 +22,7 @@ function findJSON(body, pointer) {
     throw bad('it is malformed, or not UTF-8')
   }
   const value = find(text, pointer.slice(1).split('/').map((token) => token.replaceAll('~1', '/').replaceAll('~0', '~')))
-  if (value === undefined) return undefined
+  if (value === undefined || value === 'null') return undefined
   if (value.startsWith('"')) return fromString(value)
   if (!/^-?\d+$/.test(value)) throw bad('the key is neither a string nor an integer')
   if (!Number.isSafeInteger(Number(value))) throw bad('the key is an integer beyond 2^53-1, which not all programs can read exactly; use a string')

@@ -9,6 +9,7 @@ const { Problem } = require('./problem')
  * A request, as it is sent.
  * @typedef {object} KeyRequest
  * @property {string} target path and query
+ * @property {boolean} [isLenient] among caches, a rule on the body does not apply where it would refuse the request
  * @property {[string, string][]} headers
  * @property {number} length of the body; -1: unknown
  * @property {Buffer} [body] the whole body, if it has been read
@@ -54,6 +55,7 @@ function parseRules(texts) {
       const match = form.exec(text)
       if (match) return { source: text.split(':')[0], ...parse(match[1]) }
     }
+    if (text.startsWith('json-prefix:')) throw new RefusedRing(`only proxies apply the key rule ${text}: send the requests to a proxy`)
     throw new RefusedRing(`the cluster has the key rule ${text}, which this version does not know`)
   })
 }
@@ -271,11 +273,25 @@ function inURL({ target, headers }) {
  * @param {KeyRequest} request
  * @param {string} pointer
  */
-function inBody({ headers, length, body }, pointer) {
+function inBody(request, pointer) {
+  try {
+    return inStrictBody(request, pointer)
+  } catch (error) {
+    if (request.isLenient && error !== needsBody) return undefined
+    throw error
+  }
+}
+
+/**
+ * @param {KeyRequest} request
+ * @param {string} pointer
+ */
+function inStrictBody({ headers, length, body, isLenient }, pointer) {
   if (length === 0 || !isJSON(headers)) return undefined
   if (length > bodyMax) throw bodyTooLong()
   if (length !== (body?.length ?? 0)) throw needsBody
-  return findJSON(/** @type {Buffer} */ (body), pointer)
+  const key = findJSON(/** @type {Buffer} */ (body), pointer)
+  return isLenient && (!key || key.length > keyLengthMax) ? undefined : key
 }
 
 const bodyTooLong = () => new Problem('too_large', `the key is in the body, which is longer than ${bodyMax} bytes`)

@@ -1,6 +1,6 @@
 'use strict'
 // The ring, as docs/reference/ring.md describes it.
-const { createHash } = require('node:crypto')
+const { createHash, randomBytes } = require('node:crypto')
 const { parseRules } = require('./keyrules')
 const { SipHash } = require('./siphash')
 
@@ -13,6 +13,7 @@ const { SipHash } = require('./siphash')
  * @property {boolean} [added] the service is not the first one
  * @property {string[] | null} keys
  * @property {string} no_key
+ * @property {boolean} [cache]
  * @property {number} slot_bits
  * @property {number} replicas
  * @property {string} hash
@@ -46,6 +47,7 @@ const hashes = ['', 'siphash-2-4'] // by their number in a table
 const statuses = ['', 'up', 'suspect', 'down', 'draining']
 const noNode = 0xffff
 const slotBitsMax = 16
+const drawsMax = 32 // of a fresh key
 
 /** @param {number} replicas */
 const slotSize = (replicas) => 8 + 2 * replicas
@@ -94,6 +96,14 @@ class Ring {
    * @returns {Place}
    */
   locate(key) { return this.place(this.hasher.hash(key).high >>> 32 - this.settings.slot_bits) }
+
+  /** Returns a random key for no-key=new. It avoids nodes that are not up. */
+  freshKey() {
+    const draw = () => Buffer.from(randomBytes(16).toString('hex'))
+    let key = draw()
+    for (let draws = 1; draws < drawsMax && this.locate(key).node?.status !== 'up'; draws++) key = draw()
+    return key
+  }
 
   /**
    * Returns the node that serves a slot.

@@ -42,7 +42,7 @@ class TestDelivery(unittest.TestCase):
         clock.start()
         self.addCleanup(clock.stop)
         self.cluster = Cluster.__new__(Cluster)
-        self.cluster.scheme, self.cluster.proxies, self.cluster._clocks = "http", [], {}
+        self.cluster.scheme, self.cluster.service, self.cluster.proxies, self.cluster._clocks = "http", "", [], {}
         self.cluster._turn = iter(range(1000))  # type: ignore[assignment]
         self.cluster.names = Names()
         self.cluster.watch = NodeWatch(None, self.cluster.names)
@@ -234,6 +234,13 @@ class TestDelivery(unittest.TestCase):
         self.assertEqual(self.deliver(OK, headers=headers, body=Body(-1, None, iter([b" " * 100_000] * 3))), ([], "too_large"))
         self.assertEqual(self.deliver(OK, headers=headers, body=Body(7, b'{"a":1}', ())), ([], "no_key"))
         self.assertEqual(self.deliver(OK, headers=headers, body=Body(8, b'{"id":""}', ())), ([], "bad_key"))
+
+    def test_caches_refuse_no_body(self) -> None:
+        self.use(make_ring([N1], cache=True))
+        headers = {"Content-Type": "application/json"}
+        for body in (Body(-1, None, iter([b" " * 100_000] * 3)), Body(9, b'{"id":""}', ()), Body(1, b"{", ()), Body(11, b'{"id":null}', ())):
+            self.assertEqual(self.deliver(OK, headers=headers, body=body), ([TO_N1], 200))
+            self.assertNotIn("Stead-Key", self.sent[0].headers)
 
     def test_no_key(self) -> None:
         self.assertEqual(self.deliver(OK, headers={"A": "b"}), ([], "no_key"))

@@ -109,6 +109,16 @@ func (b *Body) BufferAll(limit int) ([]byte, error) {
 	return b.buffered, nil
 }
 
+// BufferBeginning is like BufferAll, but stops after limit bytes, or earlier if the budget allows no more. The rest can still be sent.
+func (b *Body) BufferBeginning(limit int) ([]byte, error) {
+	for !b.atEOF && len(b.buffered) <= limit && b.grow(len(b.buffered)+readMin) {
+		if _, err := b.readMore(readMin); err != nil {
+			return nil, err
+		}
+	}
+	return b.buffered, nil
+}
+
 // AtEOF reports whether the source was read to its end.
 func (b *Body) AtEOF() bool { return b.atEOF }
 

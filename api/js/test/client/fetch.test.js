@@ -76,6 +76,17 @@ test('requests without a key', async (t) => {
   assert.equal((await alone('http://shop/')).status, 400)
 })
 
+test('among caches, a rule on the body refuses nothing', async (t) => {
+  const { fetch } = await connect(t, { n1: await serve(t, echo('n1')) }, { cache: true })
+  const long = `{"id":"x","a":"${'a'.repeat(300_000)}"}`
+  for (const text of ['{', '{"id":""}', '{"id":null}', long]) {
+    for (const body of [text, new Blob([text]).stream()]) {
+      const got = await (await fetch('http://shop/', { method: 'POST', body, headers: json, duplex: 'half' })).json()
+      assert.deepEqual([got.name, got.headers['stead-key'], got.body], ['n1', undefined, text])
+    }
+  }
+})
+
 test('a node that does not have the slot names the one that has it', async (t) => {
   const n1 = await serve(t, (_, response) => response.writeHead(421, { 'Stead-Epoch': '6', 'Stead-Owner': 'n2' }).end())
   const { fetch } = await connect(t, { n1, n2: await serve(t, echo('n2')) })

@@ -13,7 +13,7 @@ from .cluster import Cluster
 from .nodewatch import host_port, is_plain
 from .problem import Problem
 from .ring import Node, Ring
-from .shardkey import BODY_MAX, NeedsBody, Request, body_too_long, find_key, is_for_alarms
+from .shardkey import BODY_MAX, NeedsBody, Request, find_key, is_for_alarms
 
 # Limits of the attempts. They are those of a proxy. Times are in seconds.
 REDIRECTS_MAX = 3  # 421 responses that are followed by one ring
@@ -140,15 +140,17 @@ class Delivery:
         if ring is None:
             raise Problem("no_ring", "there is no ring yet: no member of the control plane has responded", by_proxy=True)
         self.ring = ring
-        request = Request(self.target, self.headers, self.body.length, self.body.content)
+        request, is_lenient = Request(self.target, self.headers, self.body.length, self.body.content), bool(ring.settings.get("cache"))
         try:
-            self.key = find_key(ring.rules, request)
+            key = find_key(ring.rules, request, is_lenient)
         except NeedsBody:
             yield Read(BODY_MAX)
-            if self.body.content is None:
-                raise body_too_long() from None
-            request.length, request.body = len(self.body.content), self.body.content
-            self.key = find_key(ring.rules, request)
+            request.body = self.body.content
+            request.length = BODY_MAX + 1 if request.body is None else len(request.body)
+            key = find_key(ring.rules, request, is_lenient)
+        if key is None and ring.settings["no_key"] == "new" and not is_for_alarms(self.target):
+            key = self.key or ring.fresh_key()  # a request that is routed again keeps its key
+        self.key = key
         if self.key is None:
             self._choose(self._any_node(ring))
             return None
@@ -162,7 +164,8 @@ class Delivery:
     def _any_node(self, ring: Ring) -> Node:
         if ring.settings["no_key"] == "sticky":
             raise Problem("no_key", "the request has no key, and only a proxy gives out keys: configure one", by_proxy=True)
-        if ring.settings["no_key"] != "any" or is_for_alarms(self.target):
+        is_lenient = ring.settings.get("cache") and any(rule.source == "json" for rule in ring.rules)
+        if not (ring.settings["no_key"] == "any" or is_lenient) or is_for_alarms(self.target):
             raise Problem("no_key", "no key rule of the cluster applies to the request",
                           "stead cluster show lists the rules; stead explain applies them to a request")
         if not ring.up:

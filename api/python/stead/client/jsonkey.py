@@ -28,7 +28,7 @@ DECODER = json.JSONDecoder(object_pairs_hook=Members, parse_int=Number, parse_fl
 
 
 def find_json(body: bytes, pointer: str) -> bytes | None:
-    """Returns the string or integer at a pointer (RFC 6901), or None if there is none.
+    """Returns the string or integer at a pointer (RFC 6901), or None if there is none, or null.
 
     Raises ValueError if the text is malformed anywhere, or if two programs could find different values.
     """
@@ -49,7 +49,7 @@ def find_json(body: bytes, pointer: str) -> bytes | None:
         if len(found) > 1:
             raise ValueError("a member in the path to the key is repeated")
         value = found[0]
-    return read_key(value)
+    return None if value is None else read_key(value)
 
 
 def check_depth(text: str) -> None:

@@ -40,6 +40,8 @@ def parse_rule(text: str) -> KeyRule:
     if text == "url":
         return KeyRule(text)
     source, _, pattern = text.partition(":")
+    if source == "json-prefix":
+        raise ValueError(f"only proxies apply the key rule {text!r}: send the requests to a proxy")
     if source in NAMED and NAMED[source].fullmatch(pattern):
         return KeyRule(source, name=pattern.encode())
     match = PATTERNS[source].fullmatch(pattern) if source in PATTERNS else None

@@ -4,6 +4,7 @@ from __future__ import annotations
 import functools
 import hashlib
 import json
+import secrets
 import struct
 import sys
 from array import array
@@ -19,6 +20,7 @@ STATUSES = {1: "up", 2: "suspect", 3: "down", 4: "draining"}
 STATUS_NUMBERS = {name: number for number, name in STATUSES.items()}
 TABLE_HEAD = struct.Struct(">4s16sQQQBBBH")  # magic, cluster, generation, version, previous, k, R, hash, number of nodes
 CHECKSUM_SIZE = 32
+DRAWS_MAX = 32  # of a fresh key
 
 
 class RingError(ValueError):
@@ -74,6 +76,14 @@ class Ring:
     def slot(self, key: bytes) -> int:
         """Returns the slot of a sharding key."""
         return siphash(self._hash_key, key) >> (64 - self.bits)
+
+    def fresh_key(self) -> bytes:
+        """Returns a random key for no-key=new. It avoids nodes that are not up."""
+        for _ in range(DRAWS_MAX):
+            key = secrets.token_hex(16).encode()
+            if self.primary(self.slot(key))[1] in self.up:
+                break
+        return key
 
     def primary(self, slot: int) -> tuple[int, Node | None]:
         """Returns the epoch of a slot and the node that serves it."""

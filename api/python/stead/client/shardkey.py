@@ -48,19 +48,32 @@ def bad(detail: str) -> Problem:
     return Problem("bad_key", detail)
 
 
-def find_key(rules: Sequence[KeyRule], request: Request) -> bytes | None:
-    """Returns the key, or None if no rule applies. Raises NeedsBody, or a Problem: bad_key or too_large."""
+def find_key(rules: Sequence[KeyRule], request: Request, is_lenient: bool = False) -> bytes | None:
+    """Returns the key, or None if no rule applies. Raises NeedsBody, or a Problem: bad_key or too_large.
+
+    With is_lenient, as among caches, a rule on the body does not apply where it would refuse the request.
+    """
     if is_for_alarms(request.target):
         rules = [*(rule for rule in rules if rule.source not in ("path", "url", "json")), ALARMS_RULE]
     for rule in rules:
-        key = FINDERS[rule.source](rule, request)
-        if key is not None:
-            if not key:
-                raise bad(f"the key in {rule.place} is empty")
-            if len(key) > KEY_MAX:
-                raise bad(f"the key in {rule.place} is longer than {KEY_MAX} bytes")
-            return key
+        try:
+            key = apply_rule(rule, request)
+        except Problem:
+            if not (is_lenient and rule.source == "json"):
+                raise
+        else:
+            if key is not None:
+                return key
     return None
+
+
+def apply_rule(rule: KeyRule, request: Request) -> bytes | None:
+    key = FINDERS[rule.source](rule, request)
+    if key == b"":
+        raise bad(f"the key in {rule.place} is empty")
+    if key and len(key) > KEY_MAX:
+        raise bad(f"the key in {rule.place} is longer than {KEY_MAX} bytes")
+    return key
 
 
 def is_for_alarms(target: bytes) -> bool:

@@ -29,7 +29,7 @@ func clusterSetCommand(o *connection.Flags) *cobra.Command {
 
   routes=ROUTE,...              which requests the service gets; routes= leaves it none; see "stead help routes"
   keys=RULE,...                 where a request has its key
-  no-key=reject|any|sticky      what to do with requests without a key
+  no-key=reject|any|new|sticky  what to do with requests without a key
   replicas=N|auto               replicas of each slot, 1 to 3; auto: one for each node; nodes copy or delete slots
   min-in-sync=N|auto            in-sync replicas that a slot needs to accept writes; auto: 2 with three replicas
   on-last-copy=wait|recreate    what to do with a slot whose last copy is lost

@@ -25,11 +25,11 @@ func (f *devFlags) serviceFlags() []string {
 func (f *devFlags) addService(command *cobra.Command) {
 	set := command.Flags()
 	set.StringSliceVar(&f.config.Keys, "keys", api.KeysDefault, "key `rules`: where a request has its key, tried in order")
-	set.StringVar(&f.noKey, "no-key", string(api.NoKeyReject), "what to do with requests without a key: reject, any or sticky")
+	set.StringVar(&f.noKey, "no-key", string(api.NoKeyReject), "what to do with requests without a key: reject, any, new or sticky")
 	set.BoolVar(&f.isSDK, "sdk", false, "the command is a Go program that calls nodemain.Run: it runs as each node, without a sidecar")
 	f.service = service.AddClusterFlags(set)
 	f.image.Add(set)
-	cli.CompleteWords(command, "no-key", string(api.NoKeyReject), string(api.NoKeyAny), string(api.NoKeySticky))
+	cli.CompleteWords(command, "no-key", string(api.NoKeyReject), string(api.NoKeyAny), string(api.NoKeyNew), string(api.NoKeySticky))
 }
 
 // readService reads the command of the service, and what state the cluster has.

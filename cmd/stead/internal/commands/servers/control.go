@@ -89,7 +89,7 @@ func (f *controlFlags) add(command *cobra.Command) {
 	flags.StringVar(&config.Settings.Service, "service", config.Settings.Service, "`name` of the cluster's first service")
 	f.state.Add(command)
 	flags.StringSliceVar(&config.Settings.Keys, "keys", config.Settings.Keys, "key `rules`: where a request has its key, tried in order")
-	flags.StringVar(&f.noKey, "no-key", string(config.Settings.NoKey), "what to do with requests without a key: reject, any (send to any node) or sticky (generate a key and store it in a cookie)")
+	flags.StringVar(&f.noKey, "no-key", string(config.Settings.NoKey), "what to do with requests without a key: reject, any (send to any node), new (generate a key) or sticky (also store it in a cookie)")
 	flags.Var(&f.slots, "slots", "number of slots, a power of two from 256 to 65536")
 	flags.StringSliceVar(&f.nodeCIDRs, "node-cidr", nil, "`networks` in which the addresses of nodes must be; by default all are allowed")
 	flags.Float64Var(&config.EvictShare, "evict-share", config.EvictShare, "maximum share of nodes whose slots are moved because they are down, within --evict-window")
@@ -106,7 +106,7 @@ func (f *controlFlags) add(command *cobra.Command) {
 	flags.StringVar(&f.hookKey, "webhook-key-file", "", "`file` with the key for signing webhook requests")
 	f.addMembership(command)
 	flags.StringVar(&f.server.TokenFile, "token-file", "", "`file` with the tokens that are accepted, one per line: ROLE NAME TOKEN")
-	cli.CompleteWords(command, "no-key", string(api.NoKeyReject), string(api.NoKeyAny), string(api.NoKeySticky))
+	cli.CompleteWords(command, "no-key", string(api.NoKeyReject), string(api.NoKeyAny), string(api.NoKeyNew), string(api.NoKeySticky))
 }
 
 func (f *controlFlags) addDNS(command *cobra.Command) {
