@@ -104,10 +104,26 @@ func (d *dispatcher) choose(host, target []byte) dispatch {
 	return dispatch{dispatchTarget: &t.targets[choice.Service], listed: match, refusal: refusal, isChosen: refusal == nil}
 }
 
-// Serve implements inbound.Handler.
-func (d *dispatcher) Serve(conn *inbound.Conn) {
+// chooseFor decides about a request. A library names the service that it means, and does not know the routes. The name only refuses the
+// request: a client must not reach a service that has no route for it.
+func (d *dispatcher) chooseFor(conn *inbound.Conn) dispatch {
 	head := conn.Head()
 	to := d.choose(head.Host, head.Target)
+	meant := steadField(&head.Head, api.HeaderService)
+	if meant == nil || !to.isChosen {
+		return to
+	}
+	if ring := to.handler.routes.Ring(); ring != nil && ring.View.Settings.Service != string(meant) {
+		to.isChosen = false
+		to.refusal = api.NewProblem(api.CodeNoRoute, "no route of service %s matches the request", api.Truncate(string(meant))).
+			WithNext("use a host and a path of its routes in the URL")
+	}
+	return to
+}
+
+// Serve implements inbound.Handler.
+func (d *dispatcher) Serve(conn *inbound.Conn) {
+	to := d.chooseFor(conn)
 	if to.label != "" && to.isChosen {
 		defer d.leave(to)
 		if to.refusal = d.enter(to, conn.Server()); to.refusal != nil {
@@ -120,8 +136,7 @@ func (d *dispatcher) Serve(conn *inbound.Conn) {
 
 // Admit implements inbound.Handler.
 func (d *dispatcher) Admit(conn *inbound.Conn) bool {
-	head := conn.Head()
-	to := d.choose(head.Host, head.Target)
+	to := d.chooseFor(conn)
 	return to.handler.admitBody(conn, to)
 }
 

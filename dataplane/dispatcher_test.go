@@ -47,6 +47,23 @@ func TestDispatch(t *testing.T) {
 	expectVisits(t, proxy, "late.example/", "shop-late", "a.wild.test/", "main")
 }
 
+// TestMeantService: a request that names a service reaches no other one, and that one only by its routes.
+func TestMeantService(t *testing.T) {
+	t.Parallel()
+	cluster, _ := twoServices(t)
+	proxy := startWith(t, cluster, func(*Config) {})
+	f := func(url, meant, want string) {
+		t.Helper()
+		if got := visit(t, proxy, url, "Stead-Service: "+meant); got != want {
+			t.Errorf("%s for %s: got %q, want %q", url, meant, got, want)
+		}
+	}
+	f("shop.test/", "shop", "shop")
+	f("other.test/", "main", "main")
+	f("other.test/", "shop", "no_route")
+	f("shop.test/", "main", "no_route")
+}
+
 // TestChallengeOfAnotherService: the first service lists the host of a route, whichever service gets its requests.
 func TestChallengeOfAnotherService(t *testing.T) {
 	t.Parallel()
