@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -93,6 +94,40 @@ func TestUpgradeFromLastRelease(t *testing.T) {
 	})
 	l.check(0, 500)
 	c.CheckNoCutOff()
+}
+
+// TestUpgradeToServices: nodes of the last release name their service. They are upgraded under load before the members, whose API has no
+// paths for services yet. Then the cluster gets a second service.
+func TestUpgradeToServices(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	named, today := []string{"--service", "shop"}, cluster.Binary(t)
+	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: 3, State: api.StateManaged, Replicas: 3,
+		Binary: cluster.BinaryOf(t, cluster.LastRelease), ControlArgs: append([]string{"--slots", "256"}, named...), NodeArgs: named})
+	clients := startStrictLoad(t, c.ProxyAddrs...)
+	replaceEach(t, c, today, (*cluster.Process).Stop, c.Nodes, c.NodeAddrs)
+	expectStead(t, c.Environment(), "nodes --service shop", 0, "n3")
+	expectStead(t, c.Environment(), "services", 0, "shop ")
+	expectStead(t, c.Environment(), "services add blog", 1, "upgrade")
+	replaceEach(t, c, today, (*cluster.Process).Stop, c.Members, c.APIs)
+	expectStead(t, c.Environment(), "services add blog", 1, "level")
+	replaceEach(t, c, today, (*cluster.Process).Stop, c.Proxies, c.AdminAddrs)
+	c.Settle()
+	stead(t, c, "cluster", "set", fmt.Sprint("level=", api.ServicesLevel))
+	blog := c.AddService(api.ServiceAdd{Name: "blog", Routes: []string{"blog.example"}, SlotBits: api.SlotBitsMin}, 0)
+	for _, id := range []string{"n1", "n2"} {
+		blog.RunNode(t, id, today, "node", "--service", "blog", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", t.TempDir())
+	}
+	blog.Settle()
+	ofBlog := hostedValues{t, c.ProxyAddrs[0], "blog.example"}
+	ofBlog.write("blog")
+	clients.awaitRequests(200)
+	clients.end()
+	ofBlog.check("blog")
+	released := cluster.BinaryOf(t, cluster.LastRelease)
+	if output, err := exec.Command(released, "nodes", "--control", c.APIs[0]).CombinedOutput(); err != nil || !strings.Contains(string(output), "n3") {
+		t.Errorf("the last release's command lists the nodes with %v:\n%s", err, output)
+	}
 }
 
 // trailingLogs is how many entries a member of TestMembersOfBothBuilds keeps before its snapshot.

@@ -57,8 +57,8 @@ var features = map[string]feature{
 		source: "cmd/stead/internal/nodesync",
 	},
 	"several services": {
-		always: "TeamPage",
-		files:  "teampage servicesfaults servicesload",
+		always: "TeamPage LifeOfService BackupOfService",
+		files:  "teampage servicesfaults servicesload severalservices",
 		source: "internal/routetable cmd/stead/internal/commands/services",
 	},
 	"security": {
