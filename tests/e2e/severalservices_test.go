@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -25,7 +26,10 @@ import (
 // expectStead runs a command line with variables, and checks its exit code and parts of all that it prints.
 func expectStead(t *testing.T, variables []string, line string, code int, parts ...string) string {
 	t.Helper()
-	command := exec.Command(cluster.Binary(t), strings.Fields(line)...)
+	binary := cluster.Binary(t)
+	ctx, cancel := context.WithTimeout(t.Context(), cluster.Timeout)
+	defer cancel()
+	command := exec.CommandContext(ctx, binary, strings.Fields(line)...)
 	command.Env = append(os.Environ(), variables...)
 	output, _ := command.CombinedOutput() // the exit code says the same
 	if got := command.ProcessState.ExitCode(); got != code {
@@ -245,4 +249,31 @@ func TestDevWithServices(t *testing.T) {
 			sidecar.Stop()
 		}, "-o", "json", "--data-dir", dir, "--members", "1", "--proxies", "1", "--nodes", "1")
 	}
+}
+
+// TestNodesOutliveTheirMembers: the members of an added service's nodes are replaced by empty ones. The nodes wait, and serve after the restore.
+func TestNodesOutliveTheirMembers(t *testing.T) {
+	t.Parallel()
+	options := managedOptions(2, 0, 256)
+	options.Members, options.Proxies = 1, 1
+	c := cluster.Start(t, options)
+	blog, ofBlog := addStore(t, c, "blog")
+	ofBlog.write("kept")
+	snapshot := filepath.Join(t.TempDir(), "snapshot")
+	stead(t, c, "snapshot", "save", snapshot)
+	c.Members[0].Stop()
+	if err := os.RemoveAll(c.MemberDir(0)); err != nil {
+		t.Fatal(err)
+	}
+	c.Members[0].Start()
+	for _, node := range blog.Nodes {
+		wait.For(t, node.Name+" to meet the empty member", func() bool {
+			return strings.Contains(node.Output(), "service_unknown") || strings.Contains(node.Output(), "another cluster")
+		})
+	}
+	ofBlog.check("kept")
+	stead(t, c, "snapshot", "restore", snapshot, "--yes")
+	blog.Settle()
+	ofBlog.check("kept")
+	ofBlog.write("new")
 }

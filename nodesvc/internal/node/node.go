@@ -168,7 +168,8 @@ func (c Config) openDir() (*datadir.Dir, error) {
 func (n *Node) start() {
 	ctx, stop := context.WithCancel(context.Background())
 	n.stop = stop
-	if layout, known := n.dir.StoredLayout(); known {
+	layout, hasHadRing := n.dir.StoredLayout()
+	if hasHadRing {
 		ctx = client.WithCluster(ctx, layout.Cluster)
 	}
 	var savedVersion api.Version
@@ -177,10 +178,13 @@ func (n *Node) start() {
 		n.slots.Ring.SetFormer(saved)
 		if saved != nil {
 			n.limits.Load()
-			savedVersion = saved.Table.Version
+			savedVersion, hasHadRing = saved.Table.Version, true
 		}
 		n.running.Go(func() { n.rings.StartFromSavedRing(ctx, saved) })
 		n.running.Go(func() { n.rings.SaveRings(ctx) })
+	}
+	if n.config.ServiceName != "" && !hasHadRing {
+		n.running.Go(func() { n.failIfServiceUnknown(ctx) })
 	}
 	memberCtx := n.Membership.Begin(ctx, savedVersion)
 	n.rings.BeforeFirst = func(view *ring.View) { n.limits.Fetch(ctx, view) }
