@@ -157,8 +157,8 @@ func TestBackupOfService(t *testing.T) {
 	ofFirst.write("shop")
 	ofBlog.write("saved")
 	blogBackup, firstBackup := t.TempDir(), t.TempDir()
-	expectStead(t, blog.Environment(), "backup "+blogBackup, 0)
-	expectStead(t, c.Environment(), "backup "+firstBackup, 0)
+	expectStead(t, blog.Environment(), "backup --out "+blogBackup, 0)
+	expectStead(t, c.Environment(), "backup --out "+firstBackup, 0)
 	if saved := steadCode[api.SnapshotInfo](t, c, 0, "snapshot", "inspect", filepath.Join(firstBackup, "snapshot")); len(saved.Added) > 0 {
 		t.Errorf("the backup of the first service has %+v", saved.Added)
 	}
@@ -208,7 +208,7 @@ func TestBackupIntoNewService(t *testing.T) {
 	options.Members, options.Proxies = 1, 1
 	lost, backup := cluster.Start(t, options), t.TempDir()
 	hostedValues{t, lost.ProxyAddrs[0], "any"}.write("saved")
-	stead(t, lost, "backup", backup)
+	stead(t, lost, "backup", "--out", backup)
 
 	options.Nodes = 0
 	c := cluster.Start(t, options)
