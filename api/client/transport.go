@@ -99,13 +99,14 @@ func NewTransport(config TransportConfig) (*Transport, error) {
 	if config.DataDir != "" && config.Service != "" {
 		config.DataDir = filepath.Join(config.DataDir, "services", config.Service) // New checks the name
 	}
-	config.Security, t.closeResolver = config.Security.ForService(t.settings).WithResolver()
-	t.config = config
+	config.Security, t.closeResolver = config.Security.WithResolver()
 	control, err := New(config.Config)
 	if err != nil {
 		t.closeResolver()
 		return nil, err
 	}
+	config.Security = config.Security.ForService(t.settings) // only for nodes: the members are asked before there is a ring
+	t.config = config
 	control.FollowMembers(config.DataDir)
 	t.control = control
 	t.proxies.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {

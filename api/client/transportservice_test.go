@@ -2,12 +2,15 @@ package client
 
 import (
 	"io"
+	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/internal/testkit/authority"
 )
 
 func TestTransportOfService(t *testing.T) {
@@ -60,4 +63,42 @@ func TestTransportOfService(t *testing.T) {
 	f("", "first")
 	f("blog", "blog")
 	f("news", "proxy for news")
+}
+
+// TestTransportTrustsNodesOfService: the members need no ring to be trusted, and a node needs a certificate for the ring's service.
+func TestTransportTrustsNodesOfService(t *testing.T) {
+	ours := authority.New(t)
+	serveAs := func(role transport.Role, name string, handler http.HandlerFunc) string {
+		listener, err := ours.Security(role, name).Listen("127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		server := &http.Server{Handler: handler, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug)}
+		go func() { _ = server.Serve(listener) }()
+		t.Cleanup(func() { _ = server.Close() })
+		return listener.Addr().String()
+	}
+	f := func(certified string, want int) {
+		t.Helper()
+		node := serveAs(transport.RoleNode, certified, func(http.ResponseWriter, *http.Request) {})
+		control := serveAs(transport.RoleMember, "c1", member(full(twoNodes(t, api.NoKeyAny, node, node)), nil))
+		proxy := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusAccepted) })
+		direct, err := NewTransport(TransportConfig{Members: []string{control}, Security: ours.Security(transport.RoleClient, "app"), Proxies: []string{proxy.URL}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer direct.Close()
+		request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://shop/", nil) // the URL is valid
+		request.Header.Set("X-Key", "acme")
+		response, err := direct.RoundTrip(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _ = response.Body.Close(); response.StatusCode != want {
+			t.Errorf("a certificate for %s gives %d, want %d", certified, response.StatusCode, want)
+		}
+	}
+	f("n1", http.StatusOK)
+	f("kv/n1", http.StatusOK)
+	f("blog/n1", http.StatusAccepted)
 }
