@@ -214,9 +214,8 @@ func TestBackupIntoNewService(t *testing.T) {
 	c := cluster.Start(t, options)
 	blog, ofBlog := addStore(t, c, "blog")
 	expectStead(t, blog.Environment(), "restore --yes "+backup, 1, "--new-cluster")
-	for range 2 { // the second run finds that nothing is left to do
-		expectStead(t, blog.Environment(), "restore --yes --new-cluster "+backup, 0)
-	}
+	expectStead(t, blog.Environment(), "restore --yes --new-cluster "+backup, 0)
+	expectStead(t, blog.Environment(), "restore --yes --replace "+backup, 0) // the backup now fits, although the service has kept its name
 	blog.Settle()
 	ofBlog.check("saved")
 	report := steadCode[struct {
