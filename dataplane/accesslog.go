@@ -16,7 +16,7 @@ func (x *exchange) record() {
 	duration := time.Since(x.client.started)
 	x.handler.metrics.seconds.Observe(duration.Seconds())
 	if x.delivery.nodeStats != nil && x.response.problem == "" {
-		x.delivery.nodeStats.observe(duration)
+		x.delivery.nodeStats.Observe(duration)
 	}
 	x.route.countTraffic(x.delivery.nodeStats, x.response.outcome())
 	if x.trace.own.Sampled() {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/nodestats"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/routing"
 )
@@ -82,7 +83,7 @@ type linkChecker struct {
 	settings   *settings
 	routes     *routing.Follower
 	transports *transports
-	nodes      *nodeMetrics
+	nodes      *nodestats.Metrics
 }
 
 // run runs rounds of checks whenever the leader asks for them, until the context ends.

@@ -7,17 +7,18 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/nodestats"
 	"github.com/stead-io/stead/internal/routing"
 )
 
-// metrics are the metrics of one service, except for those by node (see nodeMetrics). A new one is a field here, or a value that
+// metrics are the metrics of one service, except for those by node (see nodestats.Metrics). A new one is a field here, or a value that
 // is counted elsewhere, and a line in register. The counters that requests update are looked up in advance.
 type metrics struct {
 	registry
 	relayed     [6]prometheus.Counter // responses of nodes, by the first digit of their status
 	problems    map[api.Code]prometheus.Counter
 	seconds     prometheus.Histogram
-	nodes       *nodeMetrics
+	nodes       *nodestats.Metrics
 	tcp         *tcpMetrics
 	inFlight    atomic.Int64
 	misdirected atomic.Uint64 // 421 responses of nodes
@@ -33,20 +34,17 @@ var proxyProblems = []api.Code{
 	api.CodeOutcomeUnknown, api.CodeNoRoute, api.CodeAmbiguousPath,
 }
 
-// statusClasses are label values by the first digit of a status.
-var statusClasses = [6]string{0: "other", 1: "1xx", 2: "2xx", 3: "3xx", 4: "4xx", 5: "5xx"}
-
 func newMetrics(s *service) *metrics {
-	m := &metrics{registry: registry{prometheus.NewRegistry()}, problems: make(map[api.Code]prometheus.Counter), nodes: newNodeMetrics(s.routes.Ring)}
+	m := &metrics{registry: registry{prometheus.NewRegistry()}, problems: make(map[api.Code]prometheus.Counter), nodes: nodestats.New(s.routes.Ring)}
 	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "stead_proxy_requests_total",
 		Help: "Requests by class of status and, if the proxy generated the response, problem code.",
 	}, []string{"code", "problem"})
-	for i, class := range statusClasses {
+	for i, class := range nodestats.StatusClasses {
 		m.relayed[i] = requests.WithLabelValues(class, "")
 	}
 	for _, code := range proxyProblems {
-		m.problems[code] = requests.WithLabelValues(statusClasses[api.Codes[code].Status/100], string(code))
+		m.problems[code] = requests.WithLabelValues(nodestats.StatusClasses[api.Codes[code].Status/100], string(code))
 	}
 	m.seconds = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name:    "stead_proxy_request_duration_seconds",

@@ -165,11 +165,11 @@ func TestMuxNodeMetrics(t *testing.T) {
 	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", address)), auto)
 	awaitMux(t, proxy)
 	ask(t, proxy, getA)
-	counts, muxed, plain := proxy.first.metrics.nodes.of("n1"), &proxy.first.transports.mux.Stats, &proxy.first.transports.h1.Stats
-	if got, want := counts.transport.Connects.Load(), muxed.Connects.Load()+plain.Connects.Load(); got != want || muxed.Connects.Load() != 1 {
+	counts, muxed, plain := proxy.first.metrics.nodes.Of("n1"), &proxy.first.transports.mux.Stats, &proxy.first.transports.h1.Stats
+	if got, want := counts.Transport.Connects.Load(), muxed.Connects.Load()+plain.Connects.Load(); got != want || muxed.Connects.Load() != 1 {
 		t.Errorf("%d connections count for the node, of %d", got, want)
 	}
-	if got, want := counts.transport.Reuses.Load(), muxed.Requests.Load()+plain.Reuses.Load(); got != want || muxed.Requests.Load() < 2 {
+	if got, want := counts.Transport.Reuses.Load(), muxed.Requests.Load()+plain.Reuses.Load(); got != want || muxed.Requests.Load() < 2 {
 		t.Errorf("%d requests on such connections count for the node, of %d", got, want)
 	}
 }

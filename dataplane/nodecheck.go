@@ -49,7 +49,7 @@ type nodeCheck struct {
 func (l *linkChecker) newNodeCheck(ctx context.Context, to upstream.Target) *nodeCheck {
 	check := &nodeCheck{checker: l, to: to, mayQueue: l.routes.Ring().View.Settings.State == api.StateNone}
 	check.ctx, check.cancel = context.WithCancel(ctx)
-	check.responses, check.successes = l.nodes.of(to.Node).responded()
+	check.responses, check.successes = l.nodes.Of(to.Node).Responded()
 	return check
 }
 
@@ -63,7 +63,7 @@ func (c *nodeCheck) end() {
 // new connection.
 func (c *nodeCheck) run(round context.Context) checkResult {
 	responses, successes := c.responses, c.successes
-	c.responses, c.successes = c.checker.nodes.of(c.to.Node).responded()
+	c.responses, c.successes = c.checker.nodes.Of(c.to.Node).Responded()
 	if c.successes > successes {
 		c.servedAt.Store(new(time.Now()))
 	}

@@ -95,7 +95,7 @@ func (s *purgeSends) record(send *purgeSend) (refusal upstream.Response) {
 	}
 	visit.isOpen, visit.notBefore = false, time.Now().Add(purgeRetry)
 	visit.isUnreached = err != nil && failureStage(err) == upstream.NotConnected
-	d.nodeStats.clock.Learn(send.clock, send.began)
+	d.nodeStats.Clock.Learn(send.clock, send.began)
 	switch {
 	case err == nil && send.status == 421 && send.clock != nil && !visit.knowsClock: // a sidecar needs a deadline by its own clock
 		refusal.Close()
@@ -106,7 +106,7 @@ func (s *purgeSends) record(send *purgeSend) (refusal upstream.Response) {
 		visit.sends++
 	}
 	d.route.recordResult(targetOf(send.node.Node), err)
-	d.nodeStats.countAttempt(send.status)
+	d.nodeStats.CountAttempt(send.status)
 	d.trace.endAttemptAt(send.attempt, send.status, d.failureName(err))
 	return refusal
 }

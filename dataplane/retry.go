@@ -136,7 +136,7 @@ func (d *delivery) reroute() *api.Problem {
 // the node knows a higher epoch than this proxy, and otherwise by a newer ring.
 func (s *retryState) retryMisdirected(response upstream.Response) *api.Problem {
 	s.handler.metrics.misdirected.Add(1)
-	s.delivery.nodeStats.misdirected.Add(1)
+	s.delivery.nodeStats.Misdirected.Add(1)
 	s.delivery.misdirected++
 	owner, redirected := s.redirectTarget(response.Head())
 	first := !s.expired && steadField(&response.Head().Head, api.HeaderClock) != nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/nodestats"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/http/wire"
 	"github.com/stead-io/stead/internal/shardkey"
@@ -25,10 +26,10 @@ type delivery struct {
 	longRunning longRunning
 	direct      directTransfer
 
-	nodeStats   *nodeStats // of the node that the request was sent to last; nil before the first attempt
-	began       time.Time  // of the last attempt
-	retries     int        // how often the request was sent again
-	misdirected int        // how many of these retries followed a 421
+	nodeStats   *nodestats.Node // of the node that the request was sent to last; nil before the first attempt
+	began       time.Time       // of the last attempt
+	retries     int             // how often the request was sent again
+	misdirected int             // how many of these retries followed a 421
 }
 
 // end clears the delivery for the next request.
@@ -91,7 +92,7 @@ func (x *exchange) sendWithRetries() *api.Problem {
 			return problem
 		}
 		x.handler.metrics.retries.Add(1)
-		x.delivery.nodeStats.retries.Add(1)
+		x.delivery.nodeStats.Retries.Add(1)
 		x.delivery.retries++
 	}
 }
@@ -111,11 +112,11 @@ func (d *delivery) attempt(to upstream.Target) (upstream.Response, error) {
 		if cache := d.route.cache.node; cache != nil {
 			cache.CountResponse()
 		}
-		d.nodeStats.clock.Learn(steadField(&response.Head().Head, api.HeaderClock), d.began)
+		d.nodeStats.Clock.Learn(steadField(&response.Head().Head, api.HeaderClock), d.began)
 	} else {
 		d.countTimeout(err)
 	}
-	d.nodeStats.countAttempt(status)
+	d.nodeStats.CountAttempt(status)
 	d.observeLatency(d.began, response, err)
 	d.trace.endAttempt(status, d.failureName(err), d.request.Retries)
 	return response, err
@@ -221,7 +222,7 @@ func (d *delivery) writeHead() {
 	d.trace.beginAttempt(d.route.forTrace(), address, isEncrypted)
 	d.setForwardingHeaders()
 	d.route.headers.Cluster, d.route.headers.Node = d.route.ring.View.Table.Cluster, d.route.node.ID
-	d.route.headers.Expires = d.nodeStats.clock.At(d.attemptDeadline())
+	d.route.headers.Expires = d.nodeStats.Clock.At(d.attemptDeadline())
 	if len(d.client.protocols) > 0 && !d.route.overH2C() {
 		d.request.Head = upstream.AppendUpgrade(d.request.Head[:0], d.client.head, address, d.route.headers, d.client.protocols)
 		return

@@ -78,7 +78,7 @@ func openService(ctx context.Context, with *shared, config serviceConfig) (*serv
 	s.hosts = s.openHosts(ctx, with, config)
 	s.health.logger, s.health.routes = s.logger, routes
 	s.metrics = newMetrics(s)
-	s.traffic = traffic.NewReporter(s.metrics.nodes.traffic, time.Now())
+	s.traffic = traffic.NewReporter(s.metrics.nodes.Traffic, time.Now())
 	s.handler = newHandler(with, s, config)
 	return s, nil
 }

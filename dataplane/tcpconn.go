@@ -42,7 +42,7 @@ func (c *tcpConn) connect() (net.Conn, *api.Problem) {
 		if problem == nil {
 			c.retries++
 			c.to.handler.metrics.retries.Add(1)
-			c.to.handler.metrics.nodes.of(to.Node).retries.Add(1)
+			c.to.handler.metrics.nodes.Of(to.Node).Retries.Add(1)
 		}
 	}
 	return nil, problem
@@ -107,7 +107,7 @@ func (c *tcpConn) dial(to upstream.Target) (net.Conn, error) {
 		limit = min(limit, shorter)
 	}
 	node, err := h.transports.dialTCP(to, limit)
-	ofAll, ofNode := &h.transports.h1.Stats, &h.metrics.nodes.of(to.Node).transport
+	ofAll, ofNode := &h.transports.h1.Stats, &h.metrics.nodes.Of(to.Node).Transport
 	if err == nil {
 		ofAll.Connects.Add(1)
 		ofNode.Connects.Add(1)

@@ -4,20 +4,21 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/nodestats"
 	"github.com/stead-io/stead/dataplane/internal/traffic"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/http/wire"
 )
 
 // countTraffic counts a request that has ended, for the reports to the control plane. tried is the node that it was sent to last, or nil.
-func (d *destination) countTraffic(tried *nodeStats, outcome traffic.Outcome) {
+func (d *destination) countTraffic(tried *nodestats.Node, outcome traffic.Outcome) {
 	reporter := d.handler.traffic
 	counters := &reporter.Elsewhere
 	switch {
 	case tried != nil:
-		counters = &tried.traffic
+		counters = &tried.Traffic
 	case d.node.ID != "": // such as a node that is down
-		counters = &d.handler.metrics.nodes.of(d.node.ID).traffic
+		counters = &d.handler.metrics.nodes.Of(d.node.ID).Traffic
 	}
 	counters.Count(outcome)
 	if key := d.headers.Key; key != nil {
@@ -56,7 +57,7 @@ func outcomeOf(code api.Code) traffic.Outcome {
 // short for any node.
 func (d *delivery) countTimeout(err error) {
 	if failureStage(err) == upstream.TimedOut && !d.response.callExpired() {
-		d.nodeStats.traffic.CountTimeout()
+		d.nodeStats.Traffic.CountTimeout()
 	}
 }
 
@@ -71,7 +72,7 @@ func (d *delivery) observeLatency(began time.Time, response upstream.Response, e
 	case err != nil && failureStage(err) != upstream.TimedOut && failureStage(err) != upstream.NodeDown:
 		return
 	}
-	d.nodeStats.traffic.Observe(time.Since(began))
+	d.nodeStats.Traffic.Observe(time.Since(began))
 }
 
 // isSuspended reports whether a node has refused a request because its key is suspended or exceeds a limit. Every other node would do the same.
@@ -84,11 +85,20 @@ func (d *delivery) streamsBody() bool {
 	return d.request.Body != nil && (d.body.Length == wire.Chunked || d.body.Length > upstream.ShortBodyMax)
 }
 
-// traffic iterates over the nodes' counters for the reports.
-func (m *nodeMetrics) traffic(yield func(api.NodeID, *traffic.Node) bool) {
-	for id, stats := range *m.stats.Load() {
-		if !yield(id, &stats.traffic) {
-			return
-		}
+// enterNode counts the request as in flight at its node, until the request is sent to another one or ends.
+func (d *delivery) enterNode() {
+	stats := d.handler.metrics.nodes.Of(d.route.node.ID)
+	if d.nodeStats != stats {
+		d.leaveNode()
+		d.nodeStats = stats
+		stats.InFlight.Add(1)
+	}
+	d.request.Stats = &stats.Transport
+}
+
+func (d *delivery) leaveNode() {
+	if d.nodeStats != nil {
+		d.nodeStats.InFlight.Add(-1)
+		d.nodeStats = nil
 	}
 }

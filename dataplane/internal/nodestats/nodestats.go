@@ -1,4 +1,7 @@
-package dataplane
+// Package nodestats counts what a proxy's requests to each node of one service have come to, and exports that to Prometheus.
+//
+// It judges no node: see package nodehealth. Counting takes no lock while the nodes of the ring stay the same.
+package nodestats
 
 import (
 	"maps"
@@ -36,23 +39,23 @@ func nodeDesc(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc("stead_proxy_node_"+name, help, append([]string{"node"}, labels...), nil)
 }
 
-// nodeStats are the values of one node's metrics.
-type nodeStats struct {
-	responses   [len(statusClasses)]atomic.Uint64 // by the first digit of their status; 0: no response
-	misdirected atomic.Uint64
-	retries     atomic.Uint64
-	inFlight    atomic.Int64
-	transport   upstream.Stats
-	clock       upstream.NodeClock
+// Node are the values of one node's metrics.
+type Node struct {
+	responses   [len(StatusClasses)]atomic.Uint64 // by the first digit of their status; 0: no response
+	Misdirected atomic.Uint64
+	Retries     atomic.Uint64
+	InFlight    atomic.Int64
+	Transport   upstream.Stats
+	Clock       upstream.NodeClock
 
 	durations [len(nodeBuckets) + 1]atomic.Uint64
 	total     atomic.Int64 // nanoseconds, of all durations
 
-	traffic traffic.Node
+	Traffic traffic.Node
 }
 
-// countAttempt counts an attempt; status is 0 if there was no response.
-func (s *nodeStats) countAttempt(status int) {
+// CountAttempt counts an attempt; status is 0 if there was no response.
+func (s *Node) CountAttempt(status int) {
 	class := status / 100
 	if class >= len(s.responses) {
 		class = 0
@@ -60,16 +63,16 @@ func (s *nodeStats) countAttempt(status int) {
 	s.responses[class].Add(1)
 }
 
-// responded returns how many attempts have got a response, and how many of these were no error of the node.
-func (s *nodeStats) responded() (count, successes uint64) {
+// Responded returns how many attempts have got a response, and how many of these were no error of the node.
+func (s *Node) Responded() (count, successes uint64) {
 	for class := 1; class < 5; class++ {
 		successes += s.responses[class].Load()
 	}
 	return successes + s.responses[5].Load(), successes
 }
 
-// observe records the duration of a request that the node responded to.
-func (s *nodeStats) observe(duration time.Duration) {
+// Observe records the duration of a request that the node responded to.
+func (s *Node) Observe(duration time.Duration) {
 	i := 0
 	for i < len(nodeBuckets) && duration > nodeBuckets[i] {
 		i++
@@ -78,21 +81,21 @@ func (s *nodeStats) observe(duration time.Duration) {
 	s.total.Add(int64(duration))
 }
 
-// nodeMetrics collects the metrics of the nodes in the current ring. When a node leaves the ring, its metrics are dropped.
-type nodeMetrics struct {
+// Metrics collects the metrics of the nodes in the current ring. When a node leaves the ring, its metrics are dropped.
+type Metrics struct {
 	currentRing func() *routing.Ring
-	stats       atomic.Pointer[map[api.NodeID]*nodeStats] // immutable
-	mu          sync.Mutex                                // serializes replacing the map
+	stats       atomic.Pointer[map[api.NodeID]*Node] // immutable
+	mu          sync.Mutex                           // serializes replacing the map
 }
 
-func newNodeMetrics(ring func() *routing.Ring) *nodeMetrics {
-	m := &nodeMetrics{currentRing: ring}
-	m.stats.Store(&map[api.NodeID]*nodeStats{})
+func New(ring func() *routing.Ring) *Metrics {
+	m := &Metrics{currentRing: ring}
+	m.stats.Store(&map[api.NodeID]*Node{})
 	return m
 }
 
-// of returns the stats of a node.
-func (m *nodeMetrics) of(id api.NodeID) *nodeStats {
+// Of returns the stats of a node.
+func (m *Metrics) Of(id api.NodeID) *Node {
 	if stats := (*m.stats.Load())[id]; stats != nil {
 		return stats
 	}
@@ -100,11 +103,11 @@ func (m *nodeMetrics) of(id api.NodeID) *nodeStats {
 }
 
 // update makes the map contain the nodes in the ring and the given ones, and no others.
-func (m *nodeMetrics) update(extra ...api.NodeID) map[api.NodeID]*nodeStats {
+func (m *Metrics) update(extra ...api.NodeID) map[api.NodeID]*Node {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	old := *m.stats.Load()
-	updated := make(map[api.NodeID]*nodeStats, len(old))
+	updated := make(map[api.NodeID]*Node, len(old))
 	if ring := m.currentRing(); ring != nil {
 		for _, node := range ring.View.Table.Nodes {
 			updated[node.ID] = old[node.ID]
@@ -116,7 +119,7 @@ func (m *nodeMetrics) update(extra ...api.NodeID) map[api.NodeID]*nodeStats {
 	}
 	for id, stats := range updated {
 		if stats == nil {
-			updated[id] = new(nodeStats)
+			updated[id] = new(Node)
 		}
 	}
 	if !maps.Equal(old, updated) {
@@ -126,33 +129,33 @@ func (m *nodeMetrics) update(extra ...api.NodeID) map[api.NodeID]*nodeStats {
 }
 
 // Describe implements prometheus.Collector.
-func (m *nodeMetrics) Describe(to chan<- *prometheus.Desc) {
+func (m *Metrics) Describe(to chan<- *prometheus.Desc) {
 	for _, desc := range []*prometheus.Desc{nodeRequests, nodeSeconds, nodeInFlight, nodeMisdirected, nodeRetries, nodeConnects, nodeFailures, nodeReuses} {
 		to <- desc
 	}
 }
 
 // Collect implements prometheus.Collector.
-func (m *nodeMetrics) Collect(to chan<- prometheus.Metric) {
+func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	for id, stats := range m.update() {
 		stats.collect(to, string(id))
 	}
 }
 
-func (s *nodeStats) collect(to chan<- prometheus.Metric, node string) {
+func (s *Node) collect(to chan<- prometheus.Metric, node string) {
 	counter := func(desc *prometheus.Desc, value uint64, labels ...string) {
 		to <- prometheus.MustNewConstMetric(desc, prometheus.CounterValue, float64(value), append([]string{node}, labels...)...)
 	}
 	counter(nodeRequests, s.responses[0].Load(), "none")
 	for class := 2; class < len(s.responses); class++ {
-		counter(nodeRequests, s.responses[class].Load(), statusClasses[class])
+		counter(nodeRequests, s.responses[class].Load(), StatusClasses[class])
 	}
-	counter(nodeMisdirected, s.misdirected.Load())
-	counter(nodeRetries, s.retries.Load()+s.transport.Retries.Load())
-	counter(nodeConnects, s.transport.Connects.Load())
-	counter(nodeFailures, s.transport.ConnectFailures.Load())
-	counter(nodeReuses, s.transport.Reuses.Load())
-	to <- prometheus.MustNewConstMetric(nodeInFlight, prometheus.GaugeValue, float64(s.inFlight.Load()), node)
+	counter(nodeMisdirected, s.Misdirected.Load())
+	counter(nodeRetries, s.Retries.Load()+s.Transport.Retries.Load())
+	counter(nodeConnects, s.Transport.Connects.Load())
+	counter(nodeFailures, s.Transport.ConnectFailures.Load())
+	counter(nodeReuses, s.Transport.Reuses.Load())
+	to <- prometheus.MustNewConstMetric(nodeInFlight, prometheus.GaugeValue, float64(s.InFlight.Load()), node)
 
 	buckets, count := make(map[float64]uint64, len(nodeBuckets)), uint64(0)
 	for i, bound := range nodeBuckets {
@@ -163,20 +166,14 @@ func (s *nodeStats) collect(to chan<- prometheus.Metric, node string) {
 	to <- prometheus.MustNewConstHistogram(nodeSeconds, count, time.Duration(s.total.Load()).Seconds(), buckets, node)
 }
 
-// enterNode counts the request as in flight at its node, until the request is sent to another one or ends.
-func (d *delivery) enterNode() {
-	stats := d.handler.metrics.nodes.of(d.route.node.ID)
-	if d.nodeStats != stats {
-		d.leaveNode()
-		d.nodeStats = stats
-		stats.inFlight.Add(1)
+// Traffic iterates over the nodes' counters for the reports.
+func (m *Metrics) Traffic(yield func(api.NodeID, *traffic.Node) bool) {
+	for id, stats := range *m.stats.Load() {
+		if !yield(id, &stats.Traffic) {
+			return
+		}
 	}
-	d.request.Stats = &stats.transport
 }
 
-func (d *delivery) leaveNode() {
-	if d.nodeStats != nil {
-		d.nodeStats.inFlight.Add(-1)
-		d.nodeStats = nil
-	}
-}
+// StatusClasses are label values by the first digit of a status.
+var StatusClasses = [6]string{0: "other", 1: "1xx", 2: "2xx", 3: "3xx", 4: "4xx", 5: "5xx"}
