@@ -5,13 +5,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/stead-io/stead/dataplane/internal/placement"
 	"github.com/stead-io/stead/internal/http/upstream"
 )
 
 // attempt is a request while it is at a node. The client's connection holds it as the io.Closer that cancels the request;
 // there downNodes finds it. The request changes it only while the connection does not hold it, except for the atomic fields.
 type attempt struct {
-	placement
+	placement.Placement
 	handler *handler  // of its service
 	closer  io.Closer // the transport's; nil: the request cannot be cancelled now
 
@@ -39,8 +40,8 @@ const (
 )
 
 // begin prepares the attempt for a request to a node.
-func (a *attempt) begin(h *handler, at placement, call *call) {
-	a.handler, a.placement, a.call, a.quietSince = h, at, call, time.Time{}
+func (a *attempt) begin(h *handler, at placement.Placement, call *call) {
+	a.handler, a.Placement, a.call, a.quietSince = h, at, call, time.Time{}
 	if call != nil {
 		a.moving = movingCall{}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/dataplane/internal/caches"
+	"github.com/stead-io/stead/dataplane/internal/placement"
 	"github.com/stead-io/stead/internal/pace"
 )
 
@@ -81,7 +82,7 @@ func (s *service) pingStalledCaches(tier *caches.Tier, before map[api.NodeID]uin
 }
 
 func (s *service) pingCache(node *caches.Node, responses uint64) {
-	if s.transports.responds(targetOf(node.Node)) {
+	if s.transports.responds(placement.TargetOf(node.Node)) {
 		node.CountResponse()
 	} else if now, _ := node.Progress(); now == responses && !node.Hangs() {
 		node.MarkHanging()

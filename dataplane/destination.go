@@ -5,6 +5,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/dataplane/internal/placement"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/routing"
 )
@@ -44,7 +45,7 @@ func (d *destination) locate(key []byte, isSpreadable bool, now time.Time) *api.
 	d.node = node
 	if node.Status == ring.StatusDown {
 		// Its circuit breaker is not needed: from the ring, the proxy knows that the node is down, and when it is up again.
-		d.handler.health.breakers.forget(targetOf(node))
+		d.handler.health.breakers.forget(placement.TargetOf(node))
 		return d.ownerDown()
 	}
 	return nil
@@ -87,4 +88,8 @@ func (d *destination) recordResult(to upstream.Target, err error) {
 	} else {
 		d.handler.logger.Warn("node accepts no connections; requests to it are refused, except for probes", "node", to.Node, "address", to.Address, "error", err)
 	}
+}
+
+func (d *destination) placement(node upstream.Target) placement.Placement {
+	return placement.Placement{Node: node, Keyed: d.headers.Key != nil, Slot: d.headers.Slot, Epoch: d.headers.Epoch, Ring: d.ring.Version()}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/dataplane/internal/placement"
 	"github.com/stead-io/stead/internal/http/tunnel"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/routing"
@@ -109,7 +110,7 @@ func (d *downNodes) update(next *routing.Ring, now time.Time) {
 		if node.ID == "" || node.Status == ring.StatusDown || i < len(nodes) && nodes[i] == node {
 			continue
 		}
-		if to := targetOf(node); !isServing(next.View.Table, to) {
+		if to := placement.TargetOf(node); !isServing(next.View.Table, to) {
 			d.targets[to] = &downNode{waiting: now}
 		}
 	}
@@ -124,10 +125,10 @@ func isServing(table *ring.Table, to upstream.Target) bool {
 // search finds the requests and tunnels at these nodes, abandons those whose node does not respond, and pings the nodes.
 func (d *downNodes) search(ctx context.Context, now time.Time) {
 	d.service.eachAttempt(func(a *attempt) {
-		d.check(&a.placement, now, func() time.Duration { return a.quietFor(now) }, a.abandon)
+		d.check(&a.Placement, now, func() time.Duration { return a.quietFor(now) }, a.abandon)
 	})
 	d.service.tunnels.forEach(func(c *upgradedConn) {
-		d.check(&c.placement, now, func() time.Duration { return now.Sub(c.LastFromNode()) }, func() bool { return c.End(tunnel.Down) })
+		d.check(&c.Placement, now, func() time.Duration { return now.Sub(c.LastFromNode()) }, func() bool { return c.End(tunnel.Down) })
 	})
 	for to, node := range d.targets {
 		if node.abandoned > 0 {
@@ -146,14 +147,14 @@ func (d *downNodes) search(ctx context.Context, now time.Time) {
 
 // check abandons a request or tunnel if its node is down and has been silent for too long. That is downSilenceMax if another
 // node can serve it. Otherwise it is the time that a node has for a response: the node may come back.
-func (d *downNodes) check(at *placement, now time.Time, quietFor func() time.Duration, abandon func() bool) {
-	node := d.targets[at.node]
+func (d *downNodes) check(at *placement.Placement, now time.Time, quietFor func() time.Duration, abandon func() bool) {
+	node := d.targets[at.Node]
 	if node == nil {
 		return
 	}
-	node.waiting, node.speaksHTTP = now, node.speaksHTTP || !at.isTCP
+	node.waiting, node.speaksHTTP = now, node.speaksHTTP || !at.IsTCP
 	limit := downSilenceMax
-	if !at.isReplaced(d.ring) {
+	if !at.IsReplaced(d.ring) {
 		limit = max(d.service.settings.current().Deadline, downSilenceMax)
 	}
 	quiet := quietFor()

@@ -34,7 +34,7 @@ func (s *service) endMovedStreams(ring *routing.Ring) {
 }
 
 func (a *attempt) endIfMoved(ring *routing.Ring) {
-	if a.state.Load() == attemptStreaming && a.hasMoved(ring) && a.state.CompareAndSwap(attemptStreaming, attemptMoved) {
+	if a.state.Load() == attemptStreaming && a.HasMoved(ring) && a.state.CompareAndSwap(attemptStreaming, attemptMoved) {
 		_ = a.closer.Close()
 	}
 }

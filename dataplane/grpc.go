@@ -114,7 +114,7 @@ func (w *responseWriter) breakCall(err error) grpcwire.Status {
 		return w.statusOf(problem)
 	}
 	w.bodyError = err
-	node := w.attempt.node.Node
+	node := w.attempt.Node.Node
 	if w.attempt.abandoned() {
 		return w.statusOf(api.NewProblem(api.CodeOwnerTimeout, "node %s is down and does not respond", node))
 	}

@@ -65,7 +65,7 @@ func (s *service) eachCall(do func(*attempt)) {
 
 // endCallIfMoved ends a call whose slot has moved, once its time is over. It reports whether the slot has moved.
 func (a *attempt) endCallIfMoved(ring *routing.Ring, now time.Time, deadline time.Duration) bool {
-	hasMoved := a.hasMoved(ring)
+	hasMoved := a.HasMoved(ring)
 	if a.moving.isOver(hasMoved, a.call.behavesLikeStream(), now, deadline) {
 		a.endCall(attemptCallMoved)
 	}
@@ -110,7 +110,7 @@ func (a *attempt) endCall(why uint32) {
 func (a *attempt) callEnding() *api.Problem {
 	switch a.state.Load() {
 	case attemptCallMoved:
-		return upstreamError(api.CodeOutcomeUnknown, "the call's key has moved from node %s to another node", a.node.Node)
+		return upstreamError(api.CodeOutcomeUnknown, "the call's key has moved from node %s to another node", a.Node.Node)
 	case attemptCallLeft:
 		return upstreamError(api.CodeOutcomeUnknown, "this proxy stops")
 	default:

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/dataplane/internal/nodestats"
+	"github.com/stead-io/stead/dataplane/internal/placement"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/routing"
 )
@@ -170,7 +171,7 @@ func targetsOf(current *routing.Ring, nodes []api.NodeID) (targets []upstream.Ta
 	table := current.View.Table
 	for _, id := range nodes {
 		if node, isListed := table.Node(table.IndexOf(id)); isListed {
-			targets = append(targets, targetOf(node))
+			targets = append(targets, placement.TargetOf(node))
 		}
 	}
 	return targets

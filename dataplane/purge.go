@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/dataplane/internal/caches"
+	"github.com/stead-io/stead/dataplane/internal/placement"
 	"github.com/stead-io/stead/internal/http/upstream"
 )
 
@@ -115,7 +116,7 @@ func (d *delivery) preparePurge() *api.Problem {
 }
 
 func (p *purge) visitOf(node *caches.Node) *purgeVisit {
-	to := purgeTarget{targetOf(node.Node), node.Epoch}
+	to := purgeTarget{placement.TargetOf(node.Node), node.Epoch}
 	if p.visits[to] == nil {
 		p.visits[to] = new(purgeVisit)
 	}

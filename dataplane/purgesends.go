@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/dataplane/internal/caches"
+	"github.com/stead-io/stead/dataplane/internal/placement"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/http/wire"
 )
@@ -66,7 +67,7 @@ func (s *purgeSends) begin(node *caches.Node, visit *purgeVisit) {
 }
 
 func (s *purgeSends) run(send *purgeSend, transports *transports) {
-	to := targetOf(send.node.Node)
+	to := placement.TargetOf(send.node.Node)
 	if send.response, send.err = transports.to(to).Send(to, &send.request); send.err == nil {
 		head := send.response.Head()
 		send.status, send.clock = head.Status, bytes.Clone(steadField(&head.Head, api.HeaderClock))
@@ -105,7 +106,7 @@ func (s *purgeSends) record(send *purgeSend) (refusal upstream.Response) {
 	case !visit.isUnreached:
 		visit.sends++
 	}
-	d.route.recordResult(targetOf(send.node.Node), err)
+	d.route.recordResult(placement.TargetOf(send.node.Node), err)
 	d.nodeStats.CountAttempt(send.status)
 	d.trace.endAttemptAt(send.attempt, send.status, d.failureName(err))
 	return refusal

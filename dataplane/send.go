@@ -7,6 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/dataplane/internal/nodestats"
+	"github.com/stead-io/stead/dataplane/internal/placement"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/http/wire"
 	"github.com/stead-io/stead/internal/shardkey"
@@ -59,7 +60,7 @@ func (x *exchange) sendWithRetries() *api.Problem {
 			}
 			continue
 		}
-		to := targetOf(x.route.node)
+		to := placement.TargetOf(x.route.node)
 		if !state.allowed(to) {
 			if problem := state.retryBreakerOpen(); problem != nil {
 				return problem

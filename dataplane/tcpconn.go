@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/placement"
 	"github.com/stead-io/stead/internal/http/tunnel"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/shardkey"
@@ -29,7 +30,7 @@ func (c *tcpConn) connect() (net.Conn, *api.Problem) {
 	retry := redial{to: &c.to, sender: c, deadline: &c.deadline}
 	problem := c.reroute()
 	for problem == nil {
-		to := targetOf(c.to.node)
+		to := placement.TargetOf(c.to.node)
 		if !retry.allowed(to) {
 			problem = retry.retryBreakerOpen()
 			continue
@@ -130,9 +131,9 @@ func (c *tcpConn) runTunnel(node net.Conn) {
 			Node:     tunnel.Endpoint{Conn: node, Sent: &metrics.toNodes},
 			Protocol: tunnel.TCP, Idle: h.settings.initial.TunnelIdle, Pipes: h.pipes,
 		}),
-		placement: c.to.placement(targetOf(c.to.node)),
+		Placement: c.to.placement(placement.TargetOf(c.to.node)),
 	}
-	passing.isTCP = true
+	passing.IsTCP = true
 	c.to.ring, c.to.cache = nil, cacheRoute{} // a connection may outlast many rings
 	reason := h.tunnels.run(passing, h.routes.RingHolder)
 	c.logTunnel(passing.Tunnel, reason)

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/stead-io/stead/dataplane/internal/placement"
 	"github.com/stead-io/stead/dataplane/internal/tracing"
 	"github.com/stead-io/stead/internal/http/tunnel"
 	"github.com/stead-io/stead/internal/routing"
@@ -22,7 +23,7 @@ const (
 // upgradedConn is a tunnel with the node and slot it belongs to.
 type upgradedConn struct {
 	*tunnel.Tunnel
-	placement
+	placement.Placement
 	span *tracing.Tunnel // nil: not traced
 }
 
@@ -70,7 +71,7 @@ func (t *tunnels) remove(c *upgradedConn) {
 
 // closeIfMoved closes a tunnel whose slot has moved, unless OnMoveHold is configured.
 func (t *tunnels) closeIfMoved(c *upgradedConn, ring *routing.Ring) {
-	if t.onMove == OnMoveClose && c.hasMoved(ring) && c.End(tunnel.Moved) {
+	if t.onMove == OnMoveClose && c.HasMoved(ring) && c.End(tunnel.Moved) {
 		t.moved.Add(1)
 	}
 }

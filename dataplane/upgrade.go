@@ -45,7 +45,7 @@ func (x *exchange) upgrade(response upstream.Response, via string) bool {
 			Client: tunnel.Endpoint{Conn: client, Early: clientEarly}, Node: tunnel.Endpoint{Conn: node, Early: nodeEarly},
 			Protocol: protocol, Idle: x.handler.settings.initial.TunnelIdle, Pipes: x.handler.pipes,
 		}),
-		placement: x.response.attempt.placement,
+		Placement: x.response.attempt.Placement,
 		span:      x.trace.beginTunnel(x.route.forTrace(), protocol, x.client.forwarding.id),
 	}
 	return true
