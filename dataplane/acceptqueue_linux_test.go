@@ -42,7 +42,7 @@ func TestBusyServerPassesTheChecks(t *testing.T) {
 			server := busyServer(t)
 			proxy, fake := start(t, ringOf(t, 1, 1, up("n1", server.Addr().String())))
 			for range requests {
-				conn, err := proxy.first.transports.dialNode(t.Context(), upstream.Target{Node: "n1", Address: server.Addr().String()})
+				conn, err := proxy.first.transports.DialNode(t.Context(), upstream.Target{Node: "n1", Address: server.Addr().String()})
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -13,7 +13,7 @@ func TestRequestsAllocateNothing(t *testing.T) {
 			if allocations := testing.AllocsPerRun(requests, path.send); allocations > allocationsMax {
 				t.Errorf("%v allocations per request", allocations)
 			}
-			if muxed := path.muxed() - before; path.proxy.first.transports.mux != nil && muxed < requests {
+			if muxed := path.muxed() - before; path.proxy.first.transports.Mux != nil && muxed < requests {
 				t.Errorf("%d of %d requests were sent over stead-mux", muxed, requests)
 			}
 		})

@@ -82,7 +82,7 @@ func (s *service) pingStalledCaches(tier *caches.Tier, before map[api.NodeID]uin
 }
 
 func (s *service) pingCache(node *caches.Node, responses uint64) {
-	if s.transports.responds(placement.TargetOf(node.Node)) {
+	if s.transports.Responds(placement.TargetOf(node.Node)) {
 		node.CountResponse()
 	} else if now, _ := node.Progress(); now == responses && !node.Hangs() {
 		node.MarkHanging()

@@ -138,7 +138,7 @@ func TestFailsFast(t *testing.T) {
 	if took := time.Since(began); took > requests*dialTimeout/2 {
 		t.Errorf("%d requests were refused in %v", requests, took)
 	}
-	dials := proxy.first.transports.h1.Stats.ConnectFailures.Load()
+	dials := proxy.first.transports.H1.Stats.ConnectFailures.Load()
 	if most := 4*dialsOf(dialTimeout) + uint64(time.Since(began)/probeInterval) + 1; dials > most || proxy.first.metrics.breakerOpen.Load() == 0 {
 		t.Errorf("%d dials, %d at most", dials, most)
 	}

@@ -67,7 +67,7 @@ func TestConcurrent(t *testing.T) {
 	clients.Wait()
 	close(stop)
 	changes.Wait()
-	if failures := proxy.first.transports.h1.Stats.ConnectFailures.Load(); failures != 0 {
+	if failures := proxy.first.transports.H1.Stats.ConnectFailures.Load(); failures != 0 {
 		t.Errorf("%d connections failed", failures)
 	}
 }

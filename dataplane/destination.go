@@ -5,6 +5,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/dataplane/internal/nodeconns"
 	"github.com/stead-io/stead/dataplane/internal/placement"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/routing"
@@ -69,7 +70,7 @@ func (d *destination) noNodeUp() *api.Problem {
 func (d *destination) recordResult(to upstream.Target, err error) {
 	stage := upstream.FailureStage(0)
 	if err != nil {
-		stage = failureStage(err)
+		stage = nodeconns.FailureStage(err)
 		d.handler.health.recordError(to.Node, stage, err)
 	}
 	if stage != upstream.NotConnected {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/dataplane/internal/nodeconns"
 	"github.com/stead-io/stead/dataplane/internal/placement"
 	"github.com/stead-io/stead/internal/http/tunnel"
 	"github.com/stead-io/stead/internal/http/upstream"
@@ -16,7 +17,7 @@ import (
 const (
 	// downSilenceMax is how long a node that is down may be silent before the proxy stops waiting for it, if another node has
 	// the slot. Responses that are on their way arrive in this time.
-	downSilenceMax = 500 * time.Millisecond
+	downSilenceMax = nodeconns.PingTimeout
 	// pingInterval is the time between two pings of a node that is down, and for which requests wait.
 	pingInterval = time.Second
 	// searchInterval is the time between two searches for requests that wait for nodes that are down.
@@ -166,9 +167,9 @@ func (d *downNodes) check(at *placement.Placement, now time.Time, quietFor func(
 // ping sends a request to a node in a separate goroutine, to find out whether it responds.
 func (d *downNodes) ping(ctx context.Context, to upstream.Target, node *downNode, now time.Time) {
 	node.pinging, node.nextPing = true, now.Add(pingInterval)
-	responds := d.service.transports.respondsToTCP
+	responds := d.service.transports.RespondsToTCP
 	if node.speaksHTTP {
-		responds = d.service.transports.responds
+		responds = d.service.transports.Responds
 	}
 	d.pings.Go(func() {
 		result := pingResult{to: to, sent: now, responds: responds(to)}

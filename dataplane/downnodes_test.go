@@ -136,7 +136,7 @@ func forEachProtocol(t *testing.T, test func(*testing.T, *downNodesTest), edit .
 			}
 			d.proxy, d.control = start(t, ringOf(t, 1, 1, up("n1", d.n1)), edits...)
 			t.Cleanup(d.finish)
-			if d.proxy.first.transports.mux != nil {
+			if d.proxy.first.transports.Mux != nil {
 				awaitMux(t, d.proxy)
 			}
 			for name, head := range waitingRequests {

@@ -196,7 +196,7 @@ func TestGRPC(t *testing.T) {
 	}
 	cancelWait()
 	<-cancelled
-	if got := proxy.first.transports.h1.Stats.Connects.Load(); got != 1 {
+	if got := proxy.first.transports.H1.Stats.Connects.Load(); got != 1 {
 		t.Errorf("the proxy connected %d times", got)
 	}
 }

@@ -99,7 +99,7 @@ func TestH2CNode(t *testing.T) {
 	if response, body := readResponse(t, reader); response.StatusCode != 200 || body != "ok" {
 		t.Errorf("got %v", response)
 	}
-	if got := proxy.first.transports.h1.Stats.Connects.Load(); got != 1 {
+	if got := proxy.first.transports.H1.Stats.Connects.Load(); got != 1 {
 		t.Errorf("the proxy connected %d times", got)
 	}
 }

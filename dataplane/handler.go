@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/dataplane/internal/caches"
 	"github.com/stead-io/stead/dataplane/internal/hosttable"
 	"github.com/stead-io/stead/dataplane/internal/inbound"
+	"github.com/stead-io/stead/dataplane/internal/nodeconns"
 	"github.com/stead-io/stead/dataplane/internal/tracing"
 	"github.com/stead-io/stead/dataplane/internal/traffic"
 	"github.com/stead-io/stead/internal/domains"
@@ -59,7 +60,7 @@ type handler struct {
 	logger     *slog.Logger
 	routes     *routing.Follower
 	hosts      *hosttable.Follower
-	transports *transports
+	transports *nodeconns.Transports
 	health     *nodeHealth
 	leader     *leader
 	tunnels    *tunnels

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/dataplane/internal/accesslog"
+	"github.com/stead-io/stead/dataplane/internal/nodeconns"
 	"github.com/stead-io/stead/internal/http/muxframes"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -75,7 +76,7 @@ func (l hotPathCase) open(t testing.TB) *hotPath {
 	p.response = p.sendFirst(l.size)
 	wait.For(t, "a request over stead-mux", func() bool {
 		p.send()
-		return p.transports().mux == nil || p.muxed() > 0
+		return p.transports().Mux == nil || p.muxed() > 0
 	})
 	for range 100 {
 		p.send()
@@ -93,7 +94,7 @@ func (l hotPathCase) control(t testing.TB) control {
 }
 
 // transports returns those of the service that gets the request.
-func (p *hotPath) transports() *transports {
+func (p *hotPath) transports() *nodeconns.Transports {
 	all := p.proxy.services.all()
 	return all[len(all)-1].transports
 }
@@ -130,10 +131,10 @@ func (p *hotPath) send() {
 
 // muxed returns how many requests were sent over stead-mux.
 func (p *hotPath) muxed() uint64 {
-	if p.transports().mux == nil {
+	if p.transports().Mux == nil {
 		return 0
 	}
-	return p.transports().mux.Stats.Requests.Load()
+	return p.transports().Mux.Stats.Requests.Load()
 }
 
 // startHotPathNode starts a node that responds to all requests with size bytes. It speaks HTTP/1.1 and stead-mux.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/nodeconns"
 	"github.com/stead-io/stead/dataplane/internal/nodestats"
 	"github.com/stead-io/stead/dataplane/internal/placement"
 	"github.com/stead-io/stead/internal/http/upstream"
@@ -81,9 +82,8 @@ func (c *linkChecks) yieldsFloating() bool {
 // linkChecker runs the checks that linkChecks has orders for.
 type linkChecker struct {
 	links      *linkChecks
-	settings   *settings
 	routes     *routing.Follower
-	transports *transports
+	transports *nodeconns.Transports
 	nodes      *nodestats.Metrics
 }
 

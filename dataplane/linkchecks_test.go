@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -69,22 +68,6 @@ func TestCutOffProxyKeepsAddressesThatNoOtherTakes(t *testing.T) {
 func TestOnlyAShortageIsNoResult(t *testing.T) {
 	if !isShortage(syscall.EMFILE) || isShortage(syscall.EADDRNOTAVAIL) || isShortage(syscall.ECONNREFUSED) {
 		t.Error("a proxy that lacks an address for a node cannot reach it, and one that lacks descriptors cannot tell")
-	}
-}
-
-func TestClosedConnectionsAreForgotten(t *testing.T) {
-	node := startNode(t, resp(okResponse))
-	var known nodeConns
-	for range 3 * sweepMin {
-		conn, err := net.Dial("tcp", node.address())
-		if err != nil {
-			t.Fatal(err)
-		}
-		known.add(upstream.Target{Node: "n1"}, conn)
-		_ = conn.Close()
-	}
-	if kept := len(known.conns[upstream.Target{Node: "n1"}]); kept > sweepMin {
-		t.Errorf("%d connections are kept", kept)
 	}
 }
 

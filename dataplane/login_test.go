@@ -155,7 +155,7 @@ func TestChallengedConnectionIsNotShared(t *testing.T) {
 	for range 2 {
 		intranet.NewVisitor(t, proxy.Addr()).Expect(intranet.Stranger, acme)
 	}
-	if reuses := proxy.first.transports.h1.Stats.Reuses.Load(); reuses != 0 {
+	if reuses := proxy.first.transports.H1.Stats.Reuses.Load(); reuses != 0 {
 		t.Errorf("%d connections were reused", reuses)
 	}
 }

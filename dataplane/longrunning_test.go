@@ -67,7 +67,7 @@ func TestLongRunning(t *testing.T) {
 			address, edit := startNode(t)
 			open := func(edit ...func(*Config)) *Proxy {
 				proxy, _ := start(t, ringOf(t, 1, 1, up("n1", address)), edit...)
-				if proxy.first.transports.mux != nil {
+				if proxy.first.transports.Mux != nil {
 					awaitMux(t, proxy)
 				}
 				return proxy

@@ -87,7 +87,7 @@ func (m *metrics) register(s *service) {
 }
 
 func (m *metrics) registerUpstream(s *service) {
-	stats := &s.transports.h1.Stats
+	stats := &s.transports.H1.Stats
 	m.counter("stead_proxy_upstream_connects_total", "Connections made to nodes.", &stats.Connects)
 	m.counter("stead_proxy_upstream_connect_failures_total", "Connections to nodes that failed.", &stats.ConnectFailures)
 	m.counter("stead_proxy_upstream_reuses_total", "Requests sent over a reused connection.", &stats.Reuses)
@@ -101,10 +101,10 @@ func (m *metrics) registerUpstream(s *service) {
 }
 
 func (m *metrics) registerMux(s *service) {
-	if s.transports.mux == nil {
+	if s.transports.Mux == nil {
 		return
 	}
-	stats := &s.transports.mux.Stats
+	stats := &s.transports.Mux.Stats
 	m.counter("stead_proxy_mux_requests_total", "Requests sent to nodes over shared connections.", &stats.Requests)
 	m.counter("stead_proxy_mux_repeats_total", "Requests sent again over HTTP/1.1 because a shared connection broke or the node refused them.", &stats.Retries)
 	m.counter("stead_proxy_mux_connects_total", "Shared connections made to nodes.", &stats.Connects)

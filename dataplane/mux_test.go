@@ -36,7 +36,7 @@ func awaitMux(t testing.TB, proxy *Proxy) {
 	t.Helper()
 	wait.For(t, "a request over stead-mux", func() bool {
 		ask(t, proxy, getA)
-		return proxy.first.transports.mux.Stats.Requests.Load() > 0
+		return proxy.first.transports.Mux.Stats.Requests.Load() > 0
 	})
 }
 
@@ -57,12 +57,12 @@ func TestMuxBytes(t *testing.T) {
 	awaitMux(t, proxy)
 	f := func(request, want string, wantClosed bool) {
 		t.Helper()
-		before := proxy.first.transports.mux.Stats.Requests.Load()
+		before := proxy.first.transports.Mux.Stats.Requests.Load()
 		got, closed := talkFor(t, proxy, request, want)
 		if got != want || closed != wantClosed {
 			t.Errorf("%q: got\n%q, closed %v, want\n%q", request, got, closed, want)
 		}
-		if proxy.first.transports.mux.Stats.Requests.Load() == before {
+		if proxy.first.transports.Mux.Stats.Requests.Load() == before {
 			t.Error("the request was not sent over stead-mux")
 		}
 	}
@@ -99,8 +99,8 @@ func TestMuxMisdirected(t *testing.T) {
 			t.Fatalf("%s %q", response.Status, body)
 		}
 	}
-	if count.Load() != 20 || proxy.first.metrics.misdirected.Load() != 20 || proxy.first.transports.mux.Stats.Requests.Load() == 0 {
-		t.Errorf("the first node received %d requests, %d were misdirected, %d sent over stead-mux", count.Load(), proxy.first.metrics.misdirected.Load(), proxy.first.transports.mux.Stats.Requests.Load())
+	if count.Load() != 20 || proxy.first.metrics.misdirected.Load() != 20 || proxy.first.transports.Mux.Stats.Requests.Load() == 0 {
+		t.Errorf("the first node received %d requests, %d were misdirected, %d sent over stead-mux", count.Load(), proxy.first.metrics.misdirected.Load(), proxy.first.transports.Mux.Stats.Requests.Load())
 	}
 }
 
@@ -112,7 +112,7 @@ func TestMuxDeclined(t *testing.T) {
 	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())), auto)
 	wait.For(t, "the node to decline the upgrade", func() bool {
 		served(t, proxy, getA, "ok")
-		return proxy.first.transports.mux.Stats.Declines.Load() == 1
+		return proxy.first.transports.Mux.Stats.Declines.Load() == 1
 	})
 	served(t, proxy, getA, "ok")
 	offers := 0
@@ -165,7 +165,7 @@ func TestMuxNodeMetrics(t *testing.T) {
 	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", address)), auto)
 	awaitMux(t, proxy)
 	ask(t, proxy, getA)
-	counts, muxed, plain := proxy.first.metrics.nodes.Of("n1"), &proxy.first.transports.mux.Stats, &proxy.first.transports.h1.Stats
+	counts, muxed, plain := proxy.first.metrics.nodes.Of("n1"), &proxy.first.transports.Mux.Stats, &proxy.first.transports.H1.Stats
 	if got, want := counts.Transport.Connects.Load(), muxed.Connects.Load()+plain.Connects.Load(); got != want || muxed.Connects.Load() != 1 {
 		t.Errorf("%d connections count for the node, of %d", got, want)
 	}

@@ -51,9 +51,9 @@ func startTransports(t *testing.T, handler http.HandlerFunc, edit ...func(*Confi
 // each runs a test with both proxies, and checks that the first uses stead-mux.
 func (w *proxyPair) each(t *testing.T, test func(t *testing.T, proxy *Proxy)) {
 	t.Run("mux", func(t *testing.T) {
-		before := w.mux.first.transports.mux.Stats.Requests.Load()
+		before := w.mux.first.transports.Mux.Stats.Requests.Load()
 		test(t, w.mux)
-		if w.mux.first.transports.mux.Stats.Requests.Load() == before {
+		if w.mux.first.transports.Mux.Stats.Requests.Load() == before {
 			t.Error("no request was sent over stead-mux")
 		}
 	})
@@ -134,7 +134,7 @@ func (w *proxyPair) compare(t *testing.T, name string, parts ...string) {
 		<-w.seen
 	}
 	method, _, _ := strings.Cut(parts[0], " ")
-	before := w.mux.first.transports.mux.Stats.Requests.Load()
+	before := w.mux.first.transports.Mux.Stats.Requests.Load()
 	var client, node [2]string
 	for i, proxy := range []*Proxy{w.http, w.mux} {
 		client[i] = describeResponses(exchangeParts(t, proxy, parts...), method)
@@ -143,7 +143,7 @@ func (w *proxyPair) compare(t *testing.T, name string, parts ...string) {
 		}
 	}
 	exchangeParts(t, w.http, "") // replaces a connection that the node may have closed, on which an unsafe request would fail
-	if connects := w.http.first.transports.h1.Stats.Connects.Load(); w.mux.first.transports.mux.Stats.Requests.Load() == before || connects == 0 {
+	if connects := w.http.first.transports.H1.Stats.Connects.Load(); w.mux.first.transports.Mux.Stats.Requests.Load() == before || connects == 0 {
 		t.Errorf("%s: it was not sent over both transports", name)
 	}
 	if client[0] != client[1] {

@@ -10,12 +10,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/internal/http/socket"
 	"github.com/stead-io/stead/internal/http/upstream"
 )
-
-// ackDelayMax is how long after a keepalive probe its acknowledgement may arrive.
-const ackDelayMax = time.Second
 
 // servedLife is for how long a response or a connection that the server has taken shows that it serves.
 const servedLife = 3 * api.LinkCheckInterval
@@ -81,7 +77,7 @@ func (c *nodeCheck) run(round context.Context) checkResult {
 		return checkPassed
 	case isShortage(err):
 		return checkUnknown
-	case err == nil && c.mayQueue && c.hasAcknowledged():
+	case err == nil && c.mayQueue && c.checker.transports.HasAcknowledged(c.to):
 		return checkPassed
 	default:
 		return checkFailed
@@ -94,7 +90,7 @@ func (c *nodeCheck) connect(round context.Context) error {
 	dialed := make(chan error, 1)
 	c.attempts.Go(func() {
 		// The dial completes the TLS handshake if it can, because a node logs one that breaks off.
-		conn, err := c.checker.transports.dialNode(transport.OnAccepted(c.ctx, func() { c.isAccepted.Store(true) }), c.to)
+		conn, err := c.checker.transports.DialNode(transport.OnAccepted(c.ctx, func() { c.isAccepted.Store(true) }), c.to)
 		if err != nil {
 			dialed <- err
 			return
@@ -121,12 +117,6 @@ func (c *nodeCheck) connect(round context.Context) error {
 func (c *nodeCheck) isServing() bool {
 	at := c.servedAt.Load()
 	return at != nil && time.Since(*at) < servedLife
-}
-
-// hasAcknowledged reports whether the node's machine has acknowledged the last keepalive probe of any connection.
-func (c *nodeCheck) hasAcknowledged() bool {
-	between := socket.KeepAliveInterval(upstream.UserTimeout(c.checker.settings.current().Deadline))
-	return c.checker.transports.conns.hasAcknowledged(c.to, between+ackDelayMax)
 }
 
 // isShortage reports whether connecting failed for a reason that has nothing to do with the node's address. EADDRNOTAVAIL has: the

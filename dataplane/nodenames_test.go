@@ -63,7 +63,7 @@ func slowestWithoutNameServer(t *testing.T) (slowest time.Duration) {
 	}
 	wait.For(t, "a request over stead-mux", func() bool {
 		request("n3")
-		return proxy.first.transports.mux.Stats.Requests.Load() > 0
+		return proxy.first.transports.Mux.Stats.Requests.Load() > 0
 	})
 	return slowest
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/dataplane/internal/caches"
+	"github.com/stead-io/stead/dataplane/internal/nodeconns"
 	"github.com/stead-io/stead/dataplane/internal/placement"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/http/wire"
@@ -66,9 +67,9 @@ func (s *purgeSends) begin(node *caches.Node, visit *purgeVisit) {
 	go s.run(send, d.handler.transports)
 }
 
-func (s *purgeSends) run(send *purgeSend, transports *transports) {
+func (s *purgeSends) run(send *purgeSend, transports *nodeconns.Transports) {
 	to := placement.TargetOf(send.node.Node)
-	if send.response, send.err = transports.to(to).Send(to, &send.request); send.err == nil {
+	if send.response, send.err = transports.To(to).Send(to, &send.request); send.err == nil {
 		head := send.response.Head()
 		send.status, send.clock = head.Status, bytes.Clone(steadField(&head.Head, api.HeaderClock))
 	}
@@ -95,7 +96,7 @@ func (s *purgeSends) record(send *purgeSend) (refusal upstream.Response) {
 		refusal, err = d.checkNode(send.response, nil)
 	}
 	visit.isOpen, visit.notBefore = false, time.Now().Add(purgeRetry)
-	visit.isUnreached = err != nil && failureStage(err) == upstream.NotConnected
+	visit.isUnreached = err != nil && nodeconns.FailureStage(err) == upstream.NotConnected
 	d.nodeStats.Clock.Learn(send.clock, send.began)
 	switch {
 	case err == nil && send.status == 421 && send.clock != nil && !visit.knowsClock: // a sidecar needs a deadline by its own clock

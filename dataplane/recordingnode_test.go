@@ -61,8 +61,8 @@ func startRecordingNode(t testing.TB, script func(w io.Writer, n int, request *h
 
 // connectTo makes a proxy send all its requests to the node. The proxy must not have served a request.
 func (w *recordingNode) connectTo(proxy *Proxy) {
-	proxy.first.transports.h1.Close()
-	proxy.first.transports.h1 = h1.New(h1.Config{
+	proxy.first.transports.H1.Close()
+	proxy.first.transports.H1 = h1.New(h1.Config{
 		Dial: w.dial, IdleMax: proxy.settings.initial.UpstreamIdleMax, IdleTimeout: proxy.settings.initial.UpstreamIdle,
 	})
 	proxy.server.Clients() // locks the mutex that each connection locks first, so that they see the new transport

@@ -31,7 +31,7 @@ func TestResponses(t *testing.T) {
 				t.Errorf("the client received\n%q, closed %v, want\n%q, closed %v", got, closed, want, wantClosed)
 			}
 			if wantReuse {
-				if talkFor(t, proxy, request, want); proxy.first.transports.h1.Stats.Connects.Load() != 1 {
+				if talkFor(t, proxy, request, want); proxy.first.transports.H1.Stats.Connects.Load() != 1 {
 					t.Error("the connection was not reused")
 				}
 				return

@@ -3,11 +3,11 @@ package dataplane
 import (
 	"context"
 	"errors"
-	"syscall"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/dataplane/internal/nodeconns"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/http/wire"
 	"github.com/stead-io/stead/internal/shardkey"
@@ -44,19 +44,6 @@ func (x *exchange) newRetryState() retryState {
 	}
 }
 
-// failureStage returns the stage of a failure. A connection that the kernel closed because the node acknowledged nothing
-// has timed out.
-func failureStage(err error) upstream.FailureStage {
-	var failure *upstream.Failure
-	if !errors.As(err, &failure) {
-		return upstream.BadResponse
-	}
-	if failure.Stage == upstream.NoResponse && errors.Is(err, syscall.ETIMEDOUT) {
-		return upstream.TimedOut
-	}
-	return failure.Stage
-}
-
 // retryAfterError returns nil if a request that got no response may be sent again: only if nothing of it was sent, or if it
 // is repeatable and its node seems to have ended.
 func (s *retryState) retryAfterError(err error) *api.Problem {
@@ -71,7 +58,7 @@ func (s *retryState) retryAfterError(err error) *api.Problem {
 	if s.route.cache.tier != nil && s.leavesBrokenCache(failure) {
 		return s.retryNextCache()
 	}
-	switch stage := failureStage(err); stage {
+	switch stage := nodeconns.FailureStage(err); stage {
 	case upstream.NotConnected:
 		return s.retryConnect()
 	case upstream.NodeDown:
@@ -108,7 +95,7 @@ func (s *retryState) hasEnded(to upstream.Target) bool {
 		if !s.wait(delay, nil) {
 			return false
 		}
-		if s.handler.transports.h1.IsRefused(ctx, to) {
+		if s.handler.transports.H1.IsRefused(ctx, to) {
 			return true
 		}
 	}

@@ -111,7 +111,7 @@ func TestOwners(t *testing.T) {
 			}
 			refused(t, proxy, getA, status, code)
 			refused(t, proxy, "PUT /kv/a HTTP/1.1\r\nHost: h\r\nContent-Length: 4\r\nExpect: 100-continue\r\n\r\n", status, code)
-			if proxy.first.transports.h1.Stats.Connects.Load() != 0 {
+			if proxy.first.transports.H1.Stats.Connects.Load() != 0 {
 				t.Error("the proxy connected to the node")
 			}
 			node.none(t)
@@ -320,7 +320,7 @@ func TestMisdirectedStream(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			proxy, _ := start(t, ringOf(t, 1, 5, up("n1", mux)), edit, func(c *Config) { c.Deadline = 2 * time.Second })
-			if proxy.first.transports.mux != nil {
+			if proxy.first.transports.Mux != nil {
 				awaitMux(t, proxy)
 			}
 			refused(t, proxy, "POST /kv/a HTTP/1.1\r\nHost: h\r\nContent-Type: application/connect+proto\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n", 503, "slot_moving")

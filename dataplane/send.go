@@ -127,9 +127,9 @@ func (d *delivery) attempt(to upstream.Target) (upstream.Response, error) {
 func (d *delivery) send(to upstream.Target) (response upstream.Response, err error) {
 	d.response.attempt.begin(d.handler, d.route.placement(to), d.response.call)
 	if len(d.client.protocols) > 0 && !d.route.overH2C() {
-		response, err = d.handler.transports.h1.Upgrade(to, &d.request, d.client.protocols)
+		response, err = d.handler.transports.H1.Upgrade(to, &d.request, d.client.protocols)
 	} else {
-		response, err = d.handler.transports.to(to).Send(to, &d.request)
+		response, err = d.handler.transports.To(to).Send(to, &d.request)
 	}
 	if err == nil && !d.response.attempt.respond() {
 		d.closeRefused(response)

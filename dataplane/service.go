@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/dataplane/internal/hosttable"
 	"github.com/stead-io/stead/dataplane/internal/inbound"
+	"github.com/stead-io/stead/dataplane/internal/nodeconns"
 	"github.com/stead-io/stead/dataplane/internal/traffic"
 	"github.com/stead-io/stead/internal/routing"
 )
@@ -28,7 +29,7 @@ type service struct {
 
 	handler    *handler
 	tunnels    *tunnels
-	transports *transports
+	transports *nodeconns.Transports
 	health     nodeHealth
 	links      *linkChecks
 	metrics    *metrics
@@ -72,7 +73,7 @@ func openService(ctx context.Context, with *shared, config serviceConfig) (*serv
 	}
 	s := &service{
 		settings: with.settings, logger: config.logger, control: config.control, leader: newLeader(initial.ID, config.control), added: config.added,
-		routes: routes, tunnels: newTunnels(initial.OnMove), transports: newTransports(with.settings, with.poller, routes), links: newLinkChecks(),
+		routes: routes, tunnels: newTunnels(initial.OnMove), transports: openTransports(with, routes), links: newLinkChecks(),
 		stopTasks: func() {}, aborted: make(chan struct{}),
 	}
 	s.hosts = s.openHosts(ctx, with, config)
@@ -81,6 +82,24 @@ func openService(ctx context.Context, with *shared, config serviceConfig) (*serv
 	s.traffic = traffic.NewReporter(s.metrics.nodes.Traffic, time.Now())
 	s.handler = newHandler(with, s, config)
 	return s, nil
+}
+
+// openTransports returns transports that accept only nodes of the service that a ring belongs to.
+func openTransports(with *shared, routes *routing.Follower) *nodeconns.Transports {
+	initial := &with.settings.initial
+	config := nodeconns.Config{
+		Security: initial.Security.ForService(func() api.Settings { return routes.Ring().View.Settings }),
+		IdleMax:  initial.UpstreamIdleMax, IdleTimeout: initial.UpstreamIdle,
+		Timeouts: func() (deadline, stream time.Duration) {
+			current := with.settings.current()
+			return current.Deadline, current.StreamTimeout
+		},
+	}
+	config.Security.Poller = with.poller
+	if initial.Mux == MuxAuto {
+		config.MuxConnections = initial.MuxConnections
+	}
+	return nodeconns.New(config)
 }
 
 func (s *service) openHosts(ctx context.Context, with *shared, config serviceConfig) *hosttable.Follower {
@@ -101,9 +120,9 @@ func (s *service) start(server *inbound.Server) {
 	reports, stopReports := context.WithCancel(ctx)
 	s.server, s.stopTasks, s.stopReports = server, cancel, stopReports
 	s.tasks.Go(func() { s.hosts.Run(reports) })
-	checker := &linkChecker{links: s.links, settings: s.settings, routes: s.routes, transports: s.transports, nodes: s.metrics.nodes}
+	checker := &linkChecker{links: s.links, routes: s.routes, transports: s.transports, nodes: s.metrics.nodes}
 	s.tasks.Go(func() { checker.run(reports) })
-	s.tasks.Go(func() { s.watchRings(ctx, s.transports.prepareNames, s.tunnels.closeMoved, s.endMovedStreams) })
+	s.tasks.Go(func() { s.watchRings(ctx, s.transports.PrepareNames, s.tunnels.closeMoved, s.endMovedStreams) })
 	s.tasks.Go(func() { newDownNodes(s).watch(ctx) })
 	s.tasks.Go(func() { s.watchCaches(ctx) })
 	if s.settings.initial.OnMove == OnMoveClose {
@@ -154,7 +173,7 @@ func (s *service) abort() {
 	s.abortOnce.Do(func() {
 		close(s.aborted)
 		s.tunnels.closeAll()
-		s.transports.close()
+		s.transports.Close()
 	})
 }
 

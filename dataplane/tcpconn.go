@@ -107,8 +107,8 @@ func (c *tcpConn) dial(to upstream.Target) (net.Conn, error) {
 	if shorter := c.to.cache.dialTimeout(); shorter > 0 {
 		limit = min(limit, shorter)
 	}
-	node, err := h.transports.dialTCP(to, limit)
-	ofAll, ofNode := &h.transports.h1.Stats, &h.metrics.nodes.Of(to.Node).Transport
+	node, err := h.transports.DialTCP(to, limit)
+	ofAll, ofNode := &h.transports.H1.Stats, &h.metrics.nodes.Of(to.Node).Transport
 	if err == nil {
 		ofAll.Connects.Add(1)
 		ofNode.Connects.Add(1)

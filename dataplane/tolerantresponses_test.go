@@ -92,7 +92,7 @@ func TestToleratedResponses(t *testing.T) {
 					t.Errorf("in HTTP/1.1 the client received %q, closed %v", got, closed)
 				}
 			}
-			if connects := proxy.first.transports.h1.Stats.Connects.Load(); (connects < requests) != r.reuse {
+			if connects := proxy.first.transports.H1.Stats.Connects.Load(); (connects < requests) != r.reuse {
 				t.Errorf("the proxy connected %d times", connects)
 			}
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/nodeconns"
 	"github.com/stead-io/stead/dataplane/internal/tracing"
 	"github.com/stead-io/stead/internal/http/tunnel"
 	"github.com/stead-io/stead/internal/http/upstream"
@@ -129,7 +130,7 @@ func (d *delivery) failureName(err error) string {
 	if err == nil {
 		return ""
 	}
-	stage := failureStage(err)
+	stage := nodeconns.FailureStage(err)
 	if stage == upstream.ClientFailed && d.client.isAborted() {
 		stage = upstream.ClientGone
 	}

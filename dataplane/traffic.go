@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/nodeconns"
 	"github.com/stead-io/stead/dataplane/internal/nodestats"
 	"github.com/stead-io/stead/dataplane/internal/traffic"
 	"github.com/stead-io/stead/internal/http/upstream"
@@ -56,7 +57,7 @@ func outcomeOf(code api.Code) traffic.Outcome {
 // countTimeout counts an attempt that has failed, if it has timed out. The limit of a gRPC call is its client's choice, and may be too
 // short for any node.
 func (d *delivery) countTimeout(err error) {
-	if failureStage(err) == upstream.TimedOut && !d.response.callExpired() {
+	if nodeconns.FailureStage(err) == upstream.TimedOut && !d.response.callExpired() {
 		d.nodeStats.Traffic.CountTimeout()
 	}
 }
@@ -69,7 +70,7 @@ func (d *delivery) observeLatency(began time.Time, response upstream.Response, e
 		return
 	case err == nil && (d.route.isMisdirected(response.Head()) || isSuspended(response.Head())):
 		return
-	case err != nil && failureStage(err) != upstream.TimedOut && failureStage(err) != upstream.NodeDown:
+	case err != nil && nodeconns.FailureStage(err) != upstream.TimedOut && nodeconns.FailureStage(err) != upstream.NodeDown:
 		return
 	}
 	d.nodeStats.Traffic.Observe(time.Since(began))

@@ -1,4 +1,4 @@
-package dataplane
+package nodeconns
 
 import (
 	"context"
@@ -21,8 +21,8 @@ func TestUserTimeout(t *testing.T) {
 	defer func() { _ = listener.Close() }()
 	f := func(deadline, want time.Duration, scheme string) {
 		t.Helper()
-		nodes := &transports{settings: &settings{initial: Config{Deadline: deadline}}}
-		conn, err := nodes.dialNode(context.Background(), upstream.Target{Node: "n1", Address: scheme + listener.Addr().String()})
+		nodes := &Transports{timeouts: func() (_, _ time.Duration) { return deadline, time.Minute }}
+		conn, err := nodes.DialNode(context.Background(), upstream.Target{Node: "n1", Address: scheme + listener.Addr().String()})
 		if err != nil {
 			t.Fatal(err)
 		}
