@@ -62,9 +62,9 @@ func (a *attempt) Close() error {
 	return a.closer.Close()
 }
 
-// abandon cancels the request because its node is down and does not respond. It returns false if the head of the response
-// has arrived since quietFor was called, or if the request was cancelled before.
-func (a *attempt) abandon() bool {
+// Abandon cancels the request because its node is down and does not respond. It returns false if the head of the response
+// has arrived since QuietFor was called, or if the request was cancelled before.
+func (a *attempt) Abandon() bool {
 	isCancelled := a.stateSeen != attemptWaiting && a.stateSeen != attemptResponded && a.stateSeen != attemptStreaming
 	if isCancelled || !a.state.CompareAndSwap(a.stateSeen, attemptAbandoned) {
 		return false
@@ -88,8 +88,8 @@ func (a *attempt) cancelCause() error {
 	}
 }
 
-// quietFor returns for how long nothing has arrived from the node, as far as downNodes has seen.
-func (a *attempt) quietFor(now time.Time) time.Duration {
+// QuietFor returns for how long nothing has arrived from the node, as far as downNodes has seen.
+func (a *attempt) QuietFor(now time.Time) time.Duration {
 	state, parts := a.state.Load(), a.parts.Load()
 	if a.quietSince.IsZero() || state != a.stateSeen || parts != a.partsSeen {
 		a.stateSeen, a.partsSeen, a.quietSince = state, parts, now

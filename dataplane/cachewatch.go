@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/dataplane/internal/caches"
+	"github.com/stead-io/stead/dataplane/internal/nodehealth"
 	"github.com/stead-io/stead/dataplane/internal/placement"
 	"github.com/stead-io/stead/internal/pace"
 )
@@ -16,7 +17,7 @@ import (
 // that time, and then finds the caches that hang. A leader's health checks know better: a cache may pass a ping on to a slow origin.
 func (s *service) watchCaches(ctx context.Context) {
 	var awaited map[api.NodeID]uint64 // the caches for which requests have waited at the last look, with the number of their responses
-	for s.awaitCacheWork(ctx) && pace.Sleep(ctx, pingInterval/2) == nil {
+	for s.awaitCacheWork(ctx) && pace.Sleep(ctx, nodehealth.PingInterval/2) == nil {
 		current := s.routes.Ring()
 		if !current.View.Settings.Cache {
 			continue

@@ -5,7 +5,6 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/dataplane/internal/nodeconns"
 	"github.com/stead-io/stead/dataplane/internal/placement"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/routing"
@@ -46,7 +45,7 @@ func (d *destination) locate(key []byte, isSpreadable bool, now time.Time) *api.
 	d.node = node
 	if node.Status == ring.StatusDown {
 		// Its circuit breaker is not needed: from the ring, the proxy knows that the node is down, and when it is up again.
-		d.handler.health.breakers.forget(placement.TargetOf(node))
+		d.handler.health.Breakers.Forget(placement.TargetOf(node))
 		return d.ownerDown()
 	}
 	return nil
@@ -66,31 +65,11 @@ func (d *destination) noNodeUp() *api.Problem {
 	return api.NewProblem(api.CodeOwnerDown, "no node is up in ring %s", d.ring.Version()).WithNext(askDoctor)
 }
 
-// recordResult records the outcome of an attempt for circuit breaker and node errors.
-func (d *destination) recordResult(to upstream.Target, err error) {
-	stage := upstream.FailureStage(0)
-	if err != nil {
-		stage = nodeconns.FailureStage(err)
-		d.handler.health.recordError(to.Node, stage, err)
-	}
-	if stage != upstream.NotConnected {
-		if d.handler.health.breakers.recordSuccess(to) {
-			d.handler.logger.Info("node accepts connections again", "node", to.Node, "address", to.Address)
-		}
-		return
-	}
-	d.handler.health.logWrongNode(to, err)
-	isCache := d.cache.tier != nil
-	if isLocalError(err) || !d.handler.health.breakers.recordFailure(to, isCache, time.Now()) {
-		return
-	}
-	if isCache {
-		d.handler.logger.Info("node accepts no connections; other nodes get its requests", "node", to.Node, "address", to.Address, "error", err)
-	} else {
-		d.handler.logger.Warn("node accepts no connections; requests to it are refused, except for probes", "node", to.Node, "address", to.Address, "error", err)
-	}
-}
-
 func (d *destination) placement(node upstream.Target) placement.Placement {
 	return placement.Placement{Node: node, Keyed: d.headers.Key != nil, Slot: d.headers.Slot, Epoch: d.headers.Epoch, Ring: d.ring.Version()}
+}
+
+// recordResult records the outcome of an attempt for circuit breaker and node errors.
+func (d *destination) recordResult(to upstream.Target, err error) {
+	d.handler.health.RecordResult(to, d.cache.tier != nil, err)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/dataplane/internal/nodehealth"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -208,7 +209,7 @@ func TestUnreachedNode(t *testing.T) {
 	t.Parallel()
 	forEachProtocol(t, func(t *testing.T, d *downNodesTest) {
 		d.pause()
-		d.proxy.first.links.results.Store(&api.LinkChecks{Unreached: []api.NodeID{"n1"}})
+		d.proxy.first.links.Results.Store(&api.LinkChecks{Unreached: []api.NodeID{"n1"}})
 		d.control.publish(viewOf(t, 2, func(table *ring.Table) {
 			table.Nodes = []ring.Node{up("n1", d.n1), up("n2", d.n2)}
 			for slot := range table.Epochs {
@@ -226,7 +227,7 @@ func TestDownNodeResponds(t *testing.T) {
 	t.Parallel()
 	forEachProtocol(t, func(t *testing.T, d *downNodesTest) {
 		d.control.publish(ringAfterFailure(t, d.n1, d.n2, 1))
-		time.Sleep(2*downSilenceMax + searchInterval)
+		time.Sleep(2*nodehealth.DownSilenceMax + nodehealth.SearchInterval)
 		d.finish()
 		for name := range waitingRequests {
 			d.expect(t, name, "200", "n1")
@@ -240,7 +241,7 @@ func TestDownNodeReturns(t *testing.T) {
 	forEachProtocol(t, func(t *testing.T, d *downNodesTest) {
 		d.pause()
 		d.control.publish(ringAfterFailure(t, d.n1, d.n2, 0))
-		time.Sleep(2*downSilenceMax + searchInterval)
+		time.Sleep(2*nodehealth.DownSilenceMax + nodehealth.SearchInterval)
 		d.resume()
 		d.finish()
 		for name := range waitingRequests {

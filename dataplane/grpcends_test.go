@@ -191,7 +191,7 @@ func TestCallMoves(t *testing.T) {
 	expectCallEnd(t, repeatable, 0, codes.Unavailable, moved)
 	close(finish)
 	expectCallEnd(t, unary, 1, codes.OK, "")
-	if troubles := proxy.first.health.errors.recent(time.Now(), proxy.first.health.breakers.openNodes()); len(troubles) > 0 {
+	if troubles := proxy.first.health.Report(time.Now()); len(troubles) > 0 {
 		t.Errorf("the proxy reports %v", troubles)
 	}
 }

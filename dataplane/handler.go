@@ -10,6 +10,7 @@ import (
 	"github.com/stead-io/stead/dataplane/internal/hosttable"
 	"github.com/stead-io/stead/dataplane/internal/inbound"
 	"github.com/stead-io/stead/dataplane/internal/nodeconns"
+	"github.com/stead-io/stead/dataplane/internal/nodehealth"
 	"github.com/stead-io/stead/dataplane/internal/tracing"
 	"github.com/stead-io/stead/dataplane/internal/traffic"
 	"github.com/stead-io/stead/internal/domains"
@@ -61,7 +62,7 @@ type handler struct {
 	routes     *routing.Follower
 	hosts      *hosttable.Follower
 	transports *nodeconns.Transports
-	health     *nodeHealth
+	health     *nodehealth.Failures
 	leader     *leader
 	tunnels    *tunnels
 	metrics    *metrics
@@ -82,7 +83,7 @@ type handler struct {
 // newHandler is called when the service has all other parts that requests use.
 func newHandler(with *shared, s *service, config serviceConfig) *handler {
 	h := &handler{
-		shared: with, logger: s.logger, routes: s.routes, hosts: s.hosts, transports: s.transports, health: &s.health, leader: s.leader,
+		shared: with, logger: s.logger, routes: s.routes, hosts: s.hosts, transports: s.transports, health: s.health, leader: s.leader,
 		tunnels: s.tunnels, metrics: s.metrics, traffic: s.traffic, aborted: s.aborted,
 
 		isNew: config.isNew, bodyShare: with.bodyBudget.Share(), streamShare: with.streamBudget.Share(),

@@ -2,7 +2,6 @@ package dataplane
 
 import (
 	"errors"
-	"time"
 
 	"github.com/stead-io/stead/internal/http/wire"
 )
@@ -15,8 +14,6 @@ func (d *delivery) recordInvalidResponse(err error) bool {
 		return false
 	}
 	d.response.fault = string(syntax)
-	if d.handler.health.faults.shouldLog(nodeFault{d.route.node.ID, d.response.fault}, time.Now()) {
-		d.handler.logger.Warn("node sent an invalid response", "node", d.route.node.ID, "fault", d.response.fault)
-	}
+	d.handler.health.LogInvalidResponse(d.route.node.ID, d.response.fault)
 	return true
 }

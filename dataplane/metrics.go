@@ -96,7 +96,7 @@ func (m *metrics) registerUpstream(s *service) {
 	m.counter("stead_proxy_upstream_moved_total", "Responses 421 of nodes (misdirected): they do not hold the slot.", &m.misdirected)
 	m.counter("stead_proxy_upstream_given_up_requests_total", "Requests refused at once because their node is marked as failed.", &m.breakerOpen)
 	m.gauge("stead_proxy_upstream_given_up_nodes", "Nodes marked as failed because they accept no connections; one request at a time tries them.", func() float64 {
-		return float64(len(s.health.breakers.openNodes()))
+		return float64(len(s.health.Breakers.OpenNodes()))
 	})
 }
 

@@ -202,7 +202,7 @@ func (p *Proxy) serve() {
 // service that it can serve is enough.
 func (p *Proxy) Ready() *api.Problem {
 	lack := p.dispatcher.lack()
-	switch cutOff := p.first.links.cutOff(); {
+	switch cutOff := p.first.links.CutOff(); {
 	case p.leaving.Load():
 		return api.NewProblem(api.CodeDraining, "this proxy is leaving")
 	case lack != nil:

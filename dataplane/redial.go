@@ -4,13 +4,14 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/nodehealth"
 	"github.com/stead-io/stead/internal/http/upstream"
 )
 
 const (
 	// dialTimeout is how long the proxy keeps dialling a node that is up according to the ring, with growing delays. It is
 	// longer than it takes to promote a replica (about 2 s), so that requests that arrive in the meantime reach that one.
-	dialTimeout  = 3 * time.Second
+	dialTimeout  = nodehealth.BreakerTimeout
 	dialDelayMin = 10 * time.Millisecond
 	dialDelayMax = 200 * time.Millisecond
 )
@@ -44,7 +45,7 @@ func (r *redial) allowed(to upstream.Target) bool {
 		return true
 	}
 	var allowed bool
-	allowed, r.isProbe = r.to.handler.health.breakers.allow(to)
+	allowed, r.isProbe = r.to.handler.health.Breakers.Allow(to)
 	if allowed {
 		r.target = to
 	}

@@ -54,7 +54,7 @@ func (s *retryState) retryAfterError(err error) *api.Problem {
 	if !errors.As(err, &failure) {
 		return upstreamError(api.CodeOwnerFailed, "node %s: %v", s.route.node.ID, err)
 	}
-	s.handler.health.logCertificateError(s.route.node.ID, failure.Err)
+	s.handler.health.LogCertificateError(s.route.node.ID, failure.Err)
 	if s.route.cache.tier != nil && s.leavesBrokenCache(failure) {
 		return s.retryNextCache()
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/dataplane/internal/hosttable"
 	"github.com/stead-io/stead/dataplane/internal/inbound"
 	"github.com/stead-io/stead/dataplane/internal/nodeconns"
+	"github.com/stead-io/stead/dataplane/internal/nodehealth"
 	"github.com/stead-io/stead/dataplane/internal/traffic"
 	"github.com/stead-io/stead/internal/routing"
 )
@@ -30,8 +31,8 @@ type service struct {
 	handler    *handler
 	tunnels    *tunnels
 	transports *nodeconns.Transports
-	health     nodeHealth
-	links      *linkChecks
+	health     *nodehealth.Failures
+	links      *nodehealth.Links
 	metrics    *metrics
 	traffic    *traffic.Reporter
 
@@ -73,11 +74,10 @@ func openService(ctx context.Context, with *shared, config serviceConfig) (*serv
 	}
 	s := &service{
 		settings: with.settings, logger: config.logger, control: config.control, leader: newLeader(initial.ID, config.control), added: config.added,
-		routes: routes, tunnels: newTunnels(initial.OnMove), transports: openTransports(with, routes), links: newLinkChecks(),
-		stopTasks: func() {}, aborted: make(chan struct{}),
+		routes: routes, tunnels: newTunnels(initial.OnMove), transports: openTransports(with, routes), links: nodehealth.NewLinks(),
+		health: nodehealth.NewFailures(routes, config.logger), stopTasks: func() {}, aborted: make(chan struct{}),
 	}
 	s.hosts = s.openHosts(ctx, with, config)
-	s.health.logger, s.health.routes = s.logger, routes
 	s.metrics = newMetrics(s)
 	s.traffic = traffic.NewReporter(s.metrics.nodes.Traffic, time.Now())
 	s.handler = newHandler(with, s, config)
@@ -120,10 +120,14 @@ func (s *service) start(server *inbound.Server) {
 	reports, stopReports := context.WithCancel(ctx)
 	s.server, s.stopTasks, s.stopReports = server, cancel, stopReports
 	s.tasks.Go(func() { s.hosts.Run(reports) })
-	checker := &linkChecker{links: s.links, routes: s.routes, transports: s.transports, nodes: s.metrics.nodes}
-	s.tasks.Go(func() { checker.run(reports) })
+	checker := &nodehealth.LinkChecker{Links: s.links, Routes: s.routes, Transports: s.transports, Nodes: s.metrics.nodes}
+	s.tasks.Go(func() { checker.Run(reports) })
 	s.tasks.Go(func() { s.watchRings(ctx, s.transports.PrepareNames, s.tunnels.closeMoved, s.endMovedStreams) })
-	s.tasks.Go(func() { newDownNodes(s).watch(ctx) })
+	down := nodehealth.DownNodesConfig{
+		Routes: s.routes, Links: s.links, Transports: s.transports, EachWaiter: s.eachWaiter, Logger: s.logger,
+		Deadline: func() time.Duration { return s.settings.current().Deadline },
+	}
+	s.tasks.Go(func() { nodehealth.WatchDownNodes(ctx, down) })
 	s.tasks.Go(func() { s.watchCaches(ctx) })
 	if s.settings.initial.OnMove == OnMoveClose {
 		s.tasks.Go(func() { s.endMovedCalls(ctx) })
@@ -154,6 +158,12 @@ func (s *service) eachAttempt(do func(*attempt)) {
 			do(a)
 		}
 	})
+}
+
+// eachWaiter calls a function for each request and tunnel of the service that is at a node.
+func (s *service) eachWaiter(do func(nodehealth.Waiter)) {
+	s.eachAttempt(func(a *attempt) { do(a) })
+	s.tunnels.forEach(func(c *upgradedConn) { do(c) })
 }
 
 // releaseDisk leaves the service's files to another process.

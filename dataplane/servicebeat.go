@@ -37,14 +37,13 @@ func (l *lineup) hear(response api.ProxyBeatResponse, sent api.ProxyBeat, began 
 
 // describe returns what a beat says about the service.
 func (s *service) describe(now time.Time) api.ServiceBeat {
-	s.health.breakers.sweep(now)
 	beat := api.ServiceBeat{
 		Cluster:  s.added.Cluster,
 		Nack:     s.routes.Nack(),
 		Domains:  s.hosts.Report(),
-		Troubles: s.health.errors.recent(now, s.health.breakers.openNodes()),
+		Troubles: s.health.Report(now),
 		Traffic:  s.traffic.Next(now),
-		Checks:   s.links.results.Load(),
+		Checks:   s.links.Report(),
 	}
 	if ring := s.routes.Ring(); ring != nil && s.hosts.Table() != nil {
 		beat.Version, beat.InFlight = ring.Version(), s.inFlightAtLeaving(ring)
@@ -77,7 +76,7 @@ func (s *service) inFlightAtLeaving(current *routing.Ring) (requests map[api.Nod
 func (s *service) hear(response api.ProxyBeatResponse, sent api.Version, began time.Time) {
 	s.traffic.Received()
 	s.hosts.Hear(response.Domains)
-	s.links.hear(response, time.Now())
+	s.links.Hear(response, time.Now())
 	if response.Version == sent {
 		s.leader.ringConfirmed.Store(&began)
 		s.leader.lapsed.Reset(silenceMax - time.Since(began))

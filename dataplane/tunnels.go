@@ -3,6 +3,7 @@ package dataplane
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/stead-io/stead/dataplane/internal/placement"
 	"github.com/stead-io/stead/dataplane/internal/tracing"
@@ -26,6 +27,12 @@ type upgradedConn struct {
 	placement.Placement
 	span *tracing.Tunnel // nil: not traced
 }
+
+// QuietFor implements nodehealth.Waiter.
+func (c *upgradedConn) QuietFor(now time.Time) time.Duration { return now.Sub(c.LastFromNode()) }
+
+// Abandon implements nodehealth.Waiter.
+func (c *upgradedConn) Abandon() bool { return c.End(tunnel.Down) }
 
 // tunnels are the connections that were upgraded to another protocol, such as WebSocket, and those of the TCP port.
 type tunnels struct {

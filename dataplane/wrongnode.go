@@ -1,21 +1,10 @@
 package dataplane
 
 import (
-	"fmt"
-
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/nodehealth"
 	"github.com/stead-io/stead/internal/http/upstream"
 )
-
-// wrongNodeError means that another node is now at a node's address. It has refused the request.
-type wrongNodeError struct {
-	node    api.NodeID
-	cluster api.ClusterID // empty: the node does not know it yet
-}
-
-func (e *wrongNodeError) Error() string {
-	return fmt.Sprintf("the address is used by node %s of cluster %s", e.node, e.cluster)
-}
 
 // checkNode is called with the result of an attempt. If the request reached another node than the one it was for, the result
 // is that of an attempt that could not connect.
@@ -31,9 +20,9 @@ func (d *delivery) checkNode(response upstream.Response, err error) (upstream.Re
 	if node == nil {
 		return response, nil
 	}
-	wrong := &wrongNodeError{
-		node:    api.NodeID(api.Truncate(string(node))),
-		cluster: api.ClusterID(api.Truncate(string(steadField(head, api.HeaderCluster)))),
+	wrong := &nodehealth.WrongNodeError{
+		Node:    api.NodeID(api.Truncate(string(node))),
+		Cluster: api.ClusterID(api.Truncate(string(steadField(head, api.HeaderCluster)))),
 	}
 	d.closeRefused(response)
 	return nil, &upstream.Failure{Stage: upstream.NotConnected, Err: wrong}

@@ -66,3 +66,6 @@ func (p *Placement) IsReplaced(in *routing.Ring) bool {
 func TargetOf(node ring.Node) upstream.Target {
 	return upstream.Target{Node: node.ID, Address: node.Address}
 }
+
+// At returns p, for the types that embed it.
+func (p *Placement) At() *Placement { return p }

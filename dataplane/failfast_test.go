@@ -1,94 +1,20 @@
 package dataplane
 
 import (
-	"fmt"
 	"io"
 	"net"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/dataplane/internal/nodehealth"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
-
-// TestCircuitBreaker checks what opens a breaker, how often it allows a probe, and what closes it.
-func TestCircuitBreaker(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var c circuitBreakers
-		n1, otherAddress := upstream.Target{Node: "n1", Address: "a:1"}, upstream.Target{Node: "n1", Address: "b:1"}
-		expectAllowed := func(to upstream.Target, want string) {
-			t.Helper()
-			may, probes := c.allow(to)
-			if got := fmt.Sprint(may, probes); got != want {
-				t.Errorf("after %v: %s, want %s", time.Now(), got, want)
-			}
-		}
-		fail := func(times int, interval time.Duration) (opened int) {
-			for range times {
-				if c.recordFailure(n1, false, time.Now()) {
-					opened++
-				}
-				time.Sleep(interval)
-			}
-			return opened
-		}
-		if fail(100, time.Millisecond) != 0 { // many, but not for long enough
-			t.Error("opened by many failures in a short time")
-		}
-		time.Sleep(time.Second)
-		expectAllowed(n1, "true false")
-		c.recordSuccess(n1)
-		if c.failing.Load() != 0 || fail(breakerFailuresMin-1, time.Second) != 0 { // for long enough, but too few
-			t.Error("opened by few failures")
-		}
-		time.Sleep(breakerResetInterval)
-		if fail(1, 0) != 0 {
-			t.Error("opened by old failures")
-		}
-		time.Sleep(breakerTimeout)
-		if fail(breakerFailuresMin, time.Millisecond) != 1 || len(c.openNodes()) != 1 {
-			t.Error("not opened")
-		}
-		expectAllowed(n1, "false false")
-		expectAllowed(otherAddress, "true false")
-		time.Sleep(probeInterval)
-		expectAllowed(n1, "true true")
-		expectAllowed(n1, "false false") // one probe at a time
-		time.Sleep(probeInterval)
-		expectAllowed(n1, "false false")
-		time.Sleep(probeTimeout)
-		expectAllowed(n1, "true true") // the previous probe had no result
-		fail(1, 0)
-		expectAllowed(n1, "false false")
-		time.Sleep(probeInterval)
-		expectAllowed(n1, "true true")
-		if !c.recordSuccess(n1) || c.recordSuccess(n1) || c.failing.Load() != 0 {
-			t.Error("not closed, or twice")
-		}
-		expectAllowed(n1, "true false")
-	})
-}
-
-// TestCircuitBreakersRemoved checks that breakers of old targets are removed.
-func TestCircuitBreakersRemoved(t *testing.T) {
-	var c circuitBreakers
-	now := time.Now()
-	for i := range 100 {
-		c.recordFailure(upstream.Target{Node: "n1", Address: fmt.Sprint("a:", i)}, false, now)
-		c.sweep(now)
-		now = now.Add(breakerResetInterval / 4)
-	}
-	if len(c.nodes) > 5 {
-		t.Errorf("there are %d breakers", len(c.nodes))
-	}
-}
 
 // closedPort returns an address that refuses connections, and a function that starts a node there.
 func closedPort(t *testing.T) (address string, open func()) {
@@ -139,7 +65,7 @@ func TestFailsFast(t *testing.T) {
 		t.Errorf("%d requests were refused in %v", requests, took)
 	}
 	dials := proxy.first.transports.H1.Stats.ConnectFailures.Load()
-	if most := 4*dialsOf(dialTimeout) + uint64(time.Since(began)/probeInterval) + 1; dials > most || proxy.first.metrics.breakerOpen.Load() == 0 {
+	if most := 4*dialsOf(dialTimeout) + uint64(time.Since(began)/nodehealth.ProbeInterval) + 1; dials > most || proxy.first.metrics.breakerOpen.Load() == 0 {
 		t.Errorf("%d dials, %d at most", dials, most)
 	}
 
@@ -168,14 +94,14 @@ func dialsOf(timeout time.Duration) (dials uint64) {
 	return dials + 1
 }
 
-// openBreaker opens the breaker of a node. It allows no probe until probeInterval after lastFailure.
+// openBreaker opens the breaker of a node. It allows no probe until nodehealth.ProbeInterval after lastFailure.
 func openBreaker(t *testing.T, proxy *Proxy, node ring.Node, lastFailure time.Time) {
 	t.Helper()
 	to := upstream.Target{Node: node.ID, Address: node.Address}
-	for i := range breakerFailuresMin {
-		proxy.first.health.breakers.recordFailure(to, false, lastFailure.Add(-breakerTimeout+breakerTimeout*time.Duration(i)/(breakerFailuresMin-1)))
+	for i := range nodehealth.BreakerFailuresMin {
+		proxy.first.health.Breakers.RecordFailure(to, false, lastFailure.Add(-nodehealth.BreakerTimeout+nodehealth.BreakerTimeout*time.Duration(i)/(nodehealth.BreakerFailuresMin-1)))
 	}
-	if len(proxy.first.health.breakers.openNodes()) == 0 {
+	if len(proxy.first.health.Breakers.OpenNodes()) == 0 {
 		t.Fatal("the breaker is not open")
 	}
 }
@@ -225,18 +151,4 @@ func TestWithoutKeyAvoidsFailedNode(t *testing.T) {
 	if count.Load() != 10 {
 		t.Errorf("the other node received %d requests", count.Load())
 	}
-}
-
-// TestIsLocalError checks that missing resources of this process do not count as failures of a node.
-func TestIsLocalError(t *testing.T) {
-	f := func(err error, want bool) {
-		t.Helper()
-		if got := isLocalError(fmt.Errorf("cannot connect: %w", &net.OpError{Op: "dial", Err: err})); got != want {
-			t.Errorf("%v: %v", err, got)
-		}
-	}
-	f(syscall.EMFILE, true)
-	f(syscall.EADDRNOTAVAIL, true)
-	f(syscall.ECONNREFUSED, false)
-	f(syscall.EHOSTUNREACH, false)
 }

@@ -1,4 +1,4 @@
-package dataplane
+package nodehealth
 
 import (
 	"context"
@@ -27,7 +27,7 @@ const (
 
 // nodeCheck checks one node, in each round for which the leader asks.
 type nodeCheck struct {
-	checker *linkChecker
+	checker *LinkChecker
 	to      upstream.Target
 	// mayQueue says that the node is any server, whose accept queue may be full. Stead's own nodes always accept connections.
 	mayQueue bool
@@ -42,10 +42,10 @@ type nodeCheck struct {
 	queued               atomic.Int32              // connections that its server has not taken yet
 }
 
-func (l *linkChecker) newNodeCheck(ctx context.Context, to upstream.Target) *nodeCheck {
-	check := &nodeCheck{checker: l, to: to, mayQueue: l.routes.Ring().View.Settings.State == api.StateNone}
+func (l *LinkChecker) newNodeCheck(ctx context.Context, to upstream.Target) *nodeCheck {
+	check := &nodeCheck{checker: l, to: to, mayQueue: l.Routes.Ring().View.Settings.State == api.StateNone}
 	check.ctx, check.cancel = context.WithCancel(ctx)
-	check.responses, check.successes = l.nodes.Of(to.Node).Responded()
+	check.responses, check.successes = l.Nodes.Of(to.Node).Responded()
 	return check
 }
 
@@ -59,7 +59,7 @@ func (c *nodeCheck) end() {
 // new connection.
 func (c *nodeCheck) run(round context.Context) checkResult {
 	responses, successes := c.responses, c.successes
-	c.responses, c.successes = c.checker.nodes.Of(c.to.Node).Responded()
+	c.responses, c.successes = c.checker.Nodes.Of(c.to.Node).Responded()
 	if c.successes > successes {
 		c.servedAt.Store(new(time.Now()))
 	}
@@ -77,7 +77,7 @@ func (c *nodeCheck) run(round context.Context) checkResult {
 		return checkPassed
 	case isShortage(err):
 		return checkUnknown
-	case err == nil && c.mayQueue && c.checker.transports.HasAcknowledged(c.to):
+	case err == nil && c.mayQueue && c.checker.Transports.HasAcknowledged(c.to):
 		return checkPassed
 	default:
 		return checkFailed
@@ -90,7 +90,7 @@ func (c *nodeCheck) connect(round context.Context) error {
 	dialed := make(chan error, 1)
 	c.attempts.Go(func() {
 		// The dial completes the TLS handshake if it can, because a node logs one that breaks off.
-		conn, err := c.checker.transports.DialNode(transport.OnAccepted(c.ctx, func() { c.isAccepted.Store(true) }), c.to)
+		conn, err := c.checker.Transports.DialNode(transport.OnAccepted(c.ctx, func() { c.isAccepted.Store(true) }), c.to)
 		if err != nil {
 			dialed <- err
 			return

@@ -1,4 +1,4 @@
-package dataplane
+package nodehealth
 
 import (
 	"context"
@@ -17,11 +17,11 @@ import (
 // ordersLife is how long the response to a beat counts. Without a leader, the proxy checks nothing, and is not cut off.
 const ordersLife = 2 * time.Second
 
-// linkChecks finds out whether the proxy can reach the nodes that the leader asks about. From the results of all proxies, the leader
+// Links finds out whether the proxy can reach the nodes that the leader asks about. From the results of all proxies, the leader
 // decides who is cut off.
-type linkChecks struct {
+type Links struct {
 	orders  atomic.Pointer[linkOrders]
-	results atomic.Pointer[api.LinkChecks] // of the last round; nil: none is asked for
+	Results atomic.Pointer[api.LinkChecks] // of the last round; nil: none is asked for
 	asked   chan struct{}                  // holds a token after a response has asked for checks
 }
 
@@ -34,10 +34,11 @@ type linkOrders struct {
 	keepsFloating bool // see api.ProxyBeatResponse
 }
 
-func newLinkChecks() *linkChecks { return &linkChecks{asked: make(chan struct{}, 1)} }
+// NewLinks returns links without orders.
+func NewLinks() *Links { return &Links{asked: make(chan struct{}, 1)} }
 
-// hear takes the orders from the response to a beat.
-func (c *linkChecks) hear(response api.ProxyBeatResponse, now time.Time) {
+// Hear takes the orders from the response to a beat.
+func (c *Links) Hear(response api.ProxyBeatResponse, now time.Time) {
 	orders := &linkOrders{cutOff: response.CutOff, keepsFloating: response.KeepsFloating, received: now}
 	if response.Check != nil {
 		orders.check = response.Check.Nodes
@@ -52,9 +53,12 @@ func (c *linkChecks) hear(response api.ProxyBeatResponse, now time.Time) {
 	}
 }
 
+// Report returns the results of the last round, or nil if the leader asks for none.
+func (c *Links) Report() *api.LinkChecks { return c.Results.Load() }
+
 // unreached returns the nodes that have failed the last round of checks.
-func (c *linkChecks) unreached() []api.NodeID {
-	results := c.results.Load()
+func (c *Links) unreached() []api.NodeID {
+	results := c.Results.Load()
 	if results == nil {
 		return nil
 	}
@@ -62,7 +66,7 @@ func (c *linkChecks) unreached() []api.NodeID {
 }
 
 // current returns the orders that still count.
-func (c *linkChecks) current(now time.Time) linkOrders {
+func (c *Links) current(now time.Time) linkOrders {
 	orders := c.orders.Load()
 	if orders == nil || now.Sub(orders.received) > ordersLife {
 		return linkOrders{}
@@ -70,28 +74,28 @@ func (c *linkChecks) current(now time.Time) linkOrders {
 	return *orders
 }
 
-// cutOff returns why the leader says that this proxy is cut off; "" if it does not.
-func (c *linkChecks) cutOff() string { return c.current(time.Now()).cutOff }
+// CutOff returns why the leader says that this proxy is cut off; "" if it does not.
+func (c *Links) CutOff() string { return c.current(time.Now()).cutOff }
 
-// yieldsFloating reports whether this proxy is cut off, and another one can take its floating addresses.
-func (c *linkChecks) yieldsFloating() bool {
+// YieldsFloating reports whether this proxy is cut off, and another one can take its floating addresses.
+func (c *Links) YieldsFloating() bool {
 	orders := c.current(time.Now())
 	return orders.cutOff != "" && !orders.keepsFloating
 }
 
-// linkChecker runs the checks that linkChecks has orders for.
-type linkChecker struct {
-	links      *linkChecks
-	routes     *routing.Follower
-	transports *nodeconns.Transports
-	nodes      *nodestats.Metrics
+// LinkChecker runs the checks that Links has orders for.
+type LinkChecker struct {
+	Links      *Links
+	Routes     *routing.Follower
+	Transports *nodeconns.Transports
+	Nodes      *nodestats.Metrics
 }
 
-// run runs rounds of checks whenever the leader asks for them, until the context ends.
-func (l *linkChecker) run(ctx context.Context) {
+// Run runs rounds of checks whenever the leader asks for them, until the context ends.
+func (l *LinkChecker) Run(ctx context.Context) {
 	for {
 		select {
-		case <-l.links.asked:
+		case <-l.Links.asked:
 		case <-ctx.Done():
 			return
 		}
@@ -100,24 +104,24 @@ func (l *linkChecker) run(ctx context.Context) {
 }
 
 // runRounds checks nodes for as long as the leader asks for that.
-func (l *linkChecker) runRounds(ctx context.Context) {
+func (l *LinkChecker) runRounds(ctx context.Context) {
 	var checks []*nodeCheck
 	for ctx.Err() == nil {
-		nodes := l.links.current(time.Now()).check
+		nodes := l.Links.current(time.Now()).check
 		if len(nodes) == 0 {
 			break
 		}
-		checks = l.renewChecks(ctx, checks, targetsOf(l.routes.Ring(), nodes))
+		checks = l.renewChecks(ctx, checks, targetsOf(l.Routes.Ring(), nodes))
 		l.runRound(ctx, checks)
 	}
-	l.links.results.Store(nil)
+	l.Links.Results.Store(nil)
 	for _, check := range checks {
 		check.end()
 	}
 }
 
 // renewChecks returns a check for each target. It keeps those that are running, and ends those that are no longer asked for.
-func (l *linkChecker) renewChecks(ctx context.Context, running []*nodeCheck, targets []upstream.Target) (checks []*nodeCheck) {
+func (l *LinkChecker) renewChecks(ctx context.Context, running []*nodeCheck, targets []upstream.Target) (checks []*nodeCheck) {
 	unwanted := make(map[upstream.Target]*nodeCheck, len(running))
 	for _, check := range running {
 		unwanted[check.to] = check
@@ -137,7 +141,7 @@ func (l *linkChecker) renewChecks(ctx context.Context, running []*nodeCheck, tar
 }
 
 // runRound checks each node once, and takes api.LinkCheckInterval.
-func (l *linkChecker) runRound(ctx context.Context, checks []*nodeCheck) {
+func (l *LinkChecker) runRound(ctx context.Context, checks []*nodeCheck) {
 	round, cancel := context.WithTimeout(ctx, api.LinkCheckInterval)
 	defer cancel()
 	found := make([]checkResult, len(checks))
@@ -159,7 +163,7 @@ func (l *linkChecker) runRound(ctx context.Context, checks []*nodeCheck) {
 			results.Unreached = append(results.Unreached, check.to.Node)
 		}
 	}
-	l.links.results.Store(results)
+	l.Links.Results.Store(results)
 	<-round.Done()
 }
 

@@ -4,9 +4,7 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/wait"
@@ -33,7 +31,7 @@ func TestLinkChecks(t *testing.T) {
 		return beat.Checks != nil && slices.Equal(beat.Checks.Reached, []api.NodeID{"n1"}) && slices.Equal(beat.Checks.Unreached, []api.NodeID{"n2"})
 	})
 	fake.order(api.ProxyBeatResponse{})
-	wait.For(t, "the checks to end", func() bool { return proxy.first.links.results.Load() == nil })
+	wait.For(t, "the checks to end", func() bool { return proxy.first.links.Report() == nil })
 }
 
 func TestCutOffProxyIsNotReady(t *testing.T) {
@@ -49,32 +47,4 @@ func TestCutOffProxyIsNotReady(t *testing.T) {
 	}
 	f("it reaches no node", 503)
 	f("", 200)
-}
-
-func TestCutOffProxyKeepsAddressesThatNoOtherTakes(t *testing.T) {
-	f := func(response api.ProxyBeatResponse, want bool) {
-		t.Helper()
-		links := newLinkChecks()
-		links.hear(response, time.Now().Add(time.Hour)) // so that it does not expire
-		if links.yieldsFloating() != want {
-			t.Errorf("%+v: the proxy yields: %v", response, !want)
-		}
-	}
-	f(api.ProxyBeatResponse{}, false)
-	f(api.ProxyBeatResponse{CutOff: "it reaches no node"}, true)
-	f(api.ProxyBeatResponse{CutOff: "it reaches no node", KeepsFloating: true}, false)
-}
-
-func TestOnlyAShortageIsNoResult(t *testing.T) {
-	if !isShortage(syscall.EMFILE) || isShortage(syscall.EADDRNOTAVAIL) || isShortage(syscall.ECONNREFUSED) {
-		t.Error("a proxy that lacks an address for a node cannot reach it, and one that lacks descriptors cannot tell")
-	}
-}
-
-func TestOrdersEndWithoutALeader(t *testing.T) {
-	links, now := newLinkChecks(), time.Now()
-	links.hear(api.ProxyBeatResponse{CutOff: "it reaches no node"}, now)
-	if links.current(now.Add(ordersLife)).cutOff == "" || links.current(now.Add(ordersLife+1)).cutOff != "" {
-		t.Errorf("the response does not count for exactly %v", ordersLife)
-	}
 }

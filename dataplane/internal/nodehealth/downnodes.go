@@ -1,7 +1,8 @@
-package dataplane
+package nodehealth
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -9,23 +10,44 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/dataplane/internal/nodeconns"
 	"github.com/stead-io/stead/dataplane/internal/placement"
-	"github.com/stead-io/stead/internal/http/tunnel"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/routing"
 )
 
 const (
-	// downSilenceMax is how long a node that is down may be silent before the proxy stops waiting for it, if another node has
+	// DownSilenceMax is how long a node that is down may be silent before the proxy stops waiting for it, if another node has
 	// the slot. Responses that are on their way arrive in this time.
-	downSilenceMax = nodeconns.PingTimeout
-	// pingInterval is the time between two pings of a node that is down, and for which requests wait.
-	pingInterval = time.Second
-	// searchInterval is the time between two searches for requests that wait for nodes that are down.
-	searchInterval = 250 * time.Millisecond
+	DownSilenceMax = nodeconns.PingTimeout
+	// PingInterval is the time between two pings of a node that is down, and for which requests wait.
+	PingInterval = time.Second
+	// SearchInterval is the time between two searches for requests that wait for nodes that are down.
+	SearchInterval = 250 * time.Millisecond
 	// searchTime is how long the search goes on after the last one that found any. Requests that were routed by an
 	// earlier ring may still be sent to the node.
 	searchTime = 30 * time.Second
 )
+
+// Waiter is a request or a tunnel that is at a node.
+type Waiter interface {
+	// At returns its node and slot.
+	At() *placement.Placement
+	// QuietFor returns for how long nothing has arrived from the node.
+	QuietFor(now time.Time) time.Duration
+	// Abandon ends it, and reports whether it has. It does not if it has ended already, or if a response has begun since QuietFor.
+	Abandon() bool
+}
+
+// DownNodesConfig has what WatchDownNodes needs of a service.
+type DownNodesConfig struct {
+	Routes     *routing.Follower
+	Links      *Links
+	Transports *nodeconns.Transports
+	// EachWaiter calls a function for each request and tunnel of the service.
+	EachWaiter func(func(Waiter))
+	// Deadline returns how long a node has for a response.
+	Deadline func() time.Duration
+	Logger   *slog.Logger
+}
 
 // downNodes ends the wait for nodes that are down and silent: requests are sent to the new primary or fail, streams and
 // tunnels end. A node can be down in the ring, and yet serve requests: if only the control plane cannot reach it, or if it
@@ -35,7 +57,7 @@ const (
 //
 // It costs nothing while no node is down: requests are found through their clients' connections.
 type downNodes struct {
-	service *service
+	DownNodesConfig
 	ring    *routing.Ring // nil before the first
 	targets map[upstream.Target]*downNode
 	pings   sync.WaitGroup
@@ -58,22 +80,19 @@ type pingResult struct {
 	responds bool
 }
 
-func newDownNodes(s *service) *downNodes {
-	return &downNodes{service: s, targets: make(map[upstream.Target]*downNode), pinged: make(chan pingResult)}
-}
-
-// watch follows the ring until the context ends.
-func (d *downNodes) watch(ctx context.Context) {
+// WatchDownNodes follows the ring, and ends the wait for silent nodes, until the context ends.
+func WatchDownNodes(ctx context.Context, config DownNodesConfig) {
+	d := &downNodes{DownNodesConfig: config, targets: make(map[upstream.Target]*downNode), pinged: make(chan pingResult)}
 	defer d.pings.Wait()
-	changed := d.service.routes.Ready()
+	changed := d.Routes.Ready()
 	for {
 		var tick <-chan time.Time
 		if len(d.targets) > 0 {
-			tick = time.After(searchInterval)
+			tick = time.After(SearchInterval)
 		}
 		select {
 		case <-changed:
-			ring := d.service.routes.Ring()
+			ring := d.Routes.Ring()
 			d.update(ring, time.Now())
 			changed = ring.Superseded
 		case result := <-d.pinged:
@@ -92,7 +111,7 @@ func (d *downNodes) watch(ctx context.Context) {
 func (d *downNodes) update(next *routing.Ring, now time.Time) {
 	previous := d.ring
 	d.ring = next
-	unreached := targetsOf(d.service.routes.Ring(), d.service.links.unreached())
+	unreached := targetsOf(d.Routes.Ring(), d.Links.unreached())
 	for to := range d.targets {
 		if isServing(next.View.Table, to) && !slices.Contains(unreached, to) {
 			delete(d.targets, to)
@@ -125,15 +144,10 @@ func isServing(table *ring.Table, to upstream.Target) bool {
 
 // search finds the requests and tunnels at these nodes, abandons those whose node does not respond, and pings the nodes.
 func (d *downNodes) search(ctx context.Context, now time.Time) {
-	d.service.eachAttempt(func(a *attempt) {
-		d.check(&a.Placement, now, func() time.Duration { return a.quietFor(now) }, a.abandon)
-	})
-	d.service.tunnels.forEach(func(c *upgradedConn) {
-		d.check(&c.Placement, now, func() time.Duration { return now.Sub(c.LastFromNode()) }, func() bool { return c.End(tunnel.Down) })
-	})
+	d.EachWaiter(func(w Waiter) { d.check(w, now) })
 	for to, node := range d.targets {
 		if node.abandoned > 0 {
-			d.service.logger.Warn("node is down and does not respond; requests no longer wait for it",
+			d.Logger.Warn("node is down and does not respond; requests no longer wait for it",
 				"node", to.Node, "address", to.Address, "requests", node.abandoned)
 			node.abandoned = 0
 		}
@@ -146,30 +160,31 @@ func (d *downNodes) search(ctx context.Context, now time.Time) {
 	}
 }
 
-// check abandons a request or tunnel if its node is down and has been silent for too long. That is downSilenceMax if another
+// check abandons a request or tunnel if its node is down and has been silent for too long. That is DownSilenceMax if another
 // node can serve it. Otherwise it is the time that a node has for a response: the node may come back.
-func (d *downNodes) check(at *placement.Placement, now time.Time, quietFor func() time.Duration, abandon func() bool) {
+func (d *downNodes) check(w Waiter, now time.Time) {
+	at := w.At()
 	node := d.targets[at.Node]
 	if node == nil {
 		return
 	}
 	node.waiting, node.speaksHTTP = now, node.speaksHTTP || !at.IsTCP
-	limit := downSilenceMax
+	limit := DownSilenceMax
 	if !at.IsReplaced(d.ring) {
-		limit = max(d.service.settings.current().Deadline, downSilenceMax)
+		limit = max(d.Deadline(), DownSilenceMax)
 	}
-	quiet := quietFor()
-	if !node.silentSince.IsZero() && min(quiet, now.Sub(node.silentSince)) >= limit && abandon() {
+	quiet := w.QuietFor(now)
+	if !node.silentSince.IsZero() && min(quiet, now.Sub(node.silentSince)) >= limit && w.Abandon() {
 		node.abandoned++
 	}
 }
 
 // ping sends a request to a node in a separate goroutine, to find out whether it responds.
 func (d *downNodes) ping(ctx context.Context, to upstream.Target, node *downNode, now time.Time) {
-	node.pinging, node.nextPing = true, now.Add(pingInterval)
-	responds := d.service.transports.RespondsToTCP
+	node.pinging, node.nextPing = true, now.Add(PingInterval)
+	responds := d.Transports.RespondsToTCP
 	if node.speaksHTTP {
-		responds = d.service.transports.Responds
+		responds = d.Transports.Responds
 	}
 	d.pings.Go(func() {
 		result := pingResult{to: to, sent: now, responds: responds(to)}

@@ -1,4 +1,4 @@
-package dataplane
+package nodehealth
 
 import (
 	"errors"
@@ -14,24 +14,24 @@ import (
 )
 
 const (
-	// breakerTimeout is how long connecting to a node must have failed, without one success, before its breaker opens.
+	// BreakerTimeout is how long connecting to a node must have failed, without one success, before its breaker opens.
 	// Until then each request keeps dialling itself, so that a node that restarts in this time costs no request.
-	breakerTimeout = dialTimeout
-	// breakerFailuresMin is how many attempts must have failed in that time.
-	breakerFailuresMin = 5
+	BreakerTimeout = 3 * time.Second
+	// BreakerFailuresMin is how many attempts must have failed in that time.
+	BreakerFailuresMin = 5
 	// breakerResetInterval is how long after a failure the next one counts as the first again.
 	breakerResetInterval = 10 * time.Second
-	// probeInterval is how often one request may probe a node whose breaker is open.
-	probeInterval = 100 * time.Millisecond
+	// ProbeInterval is how often one request may probe a node whose breaker is open.
+	ProbeInterval = 100 * time.Millisecond
 	// probeTimeout is when the next probe is allowed if the outcome of the last one is unknown. It is longer than a dial
 	// takes.
 	probeTimeout = 5 * time.Second
 )
 
-// circuitBreakers mark nodes as failed that accept no connections: the proxy refuses requests to them at once, except for
+// Breakers mark nodes as failed that accept no connections: the proxy refuses requests to them at once, except for
 // one probe at a time. They decide how fast a request fails, and only in a cluster of caches where it goes. As long as all nodes accept connections,
 // a request costs one atomic load.
-type circuitBreakers struct {
+type Breakers struct {
 	failing atomic.Int32 // len(nodes)
 
 	mu    sync.Mutex
@@ -46,8 +46,8 @@ type circuitBreaker struct {
 	probeAt     time.Time // when the next probe is allowed, while open
 }
 
-// allow reports whether a request may be sent to a node, and whether it is a probe.
-func (b *circuitBreakers) allow(to upstream.Target) (allowed, isProbe bool) {
+// Allow reports whether a request may be sent to a node, and whether it is a probe.
+func (b *Breakers) Allow(to upstream.Target) (allowed, isProbe bool) {
 	if b.failing.Load() == 0 {
 		return true, false
 	}
@@ -67,10 +67,10 @@ func (b *circuitBreakers) allow(to upstream.Target) (allowed, isProbe bool) {
 }
 
 // recordSuccess records that a node accepted a connection, or responded on one. It reports whether that closed its breaker.
-func (b *circuitBreakers) recordSuccess(to upstream.Target) (closed bool) { return b.forget(to) }
+func (b *Breakers) recordSuccess(to upstream.Target) (closed bool) { return b.Forget(to) }
 
-// forget removes the breaker of a node. It reports whether that was open.
-func (b *circuitBreakers) forget(to upstream.Target) (wasOpen bool) {
+// Forget removes the breaker of a node. It reports whether that was open.
+func (b *Breakers) Forget(to upstream.Target) (wasOpen bool) {
 	if b.failing.Load() == 0 {
 		return false
 	}
@@ -82,9 +82,9 @@ func (b *circuitBreakers) forget(to upstream.Target) (wasOpen bool) {
 	return breaker != nil && breaker.open
 }
 
-// recordFailure records that a node could not be connected to. It reports whether that opened its breaker. That of a cache opens at once,
+// RecordFailure records that a node could not be connected to. It reports whether that opened its breaker. That of a cache opens at once,
 // because other nodes can serve its requests.
-func (b *circuitBreakers) recordFailure(to upstream.Target, isCache bool, now time.Time) (opened bool) {
+func (b *Breakers) RecordFailure(to upstream.Target, isCache bool, now time.Time) (opened bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	breaker := b.nodes[to]
@@ -93,14 +93,14 @@ func (b *circuitBreakers) recordFailure(to upstream.Target, isCache bool, now ti
 		b.add(to, breaker)
 	}
 	breaker.failures++
-	breaker.last, breaker.probeAt = now, now.Add(probeInterval)
-	hasFailedForLong := breaker.failures >= breakerFailuresMin && now.Sub(breaker.first) >= breakerTimeout
+	breaker.last, breaker.probeAt = now, now.Add(ProbeInterval)
+	hasFailedForLong := breaker.failures >= BreakerFailuresMin && now.Sub(breaker.first) >= BreakerTimeout
 	opened = !breaker.open && (isCache || hasFailedForLong)
 	breaker.open = breaker.open || opened
 	return opened
 }
 
-func (b *circuitBreakers) add(to upstream.Target, breaker *circuitBreaker) {
+func (b *Breakers) add(to upstream.Target, breaker *circuitBreaker) {
 	if b.nodes == nil {
 		b.nodes = make(map[upstream.Target]*circuitBreaker)
 	}
@@ -109,7 +109,7 @@ func (b *circuitBreakers) add(to upstream.Target, breaker *circuitBreaker) {
 }
 
 // sweep drops the breakers of nodes that no request was sent to for long: they have left the ring, or other nodes have their slots.
-func (b *circuitBreakers) sweep(now time.Time) {
+func (b *Breakers) sweep(now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	maps.DeleteFunc(b.nodes, func(_ upstream.Target, breaker *circuitBreaker) bool {
@@ -118,8 +118,8 @@ func (b *circuitBreakers) sweep(now time.Time) {
 	b.failing.Store(int32(len(b.nodes)))
 }
 
-// openNodes returns the nodes that are marked as failed.
-func (b *circuitBreakers) openNodes() (nodes []api.NodeID) {
+// OpenNodes returns the nodes that are marked as failed.
+func (b *Breakers) OpenNodes() (nodes []api.NodeID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for to, breaker := range b.nodes {
