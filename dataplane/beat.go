@@ -132,9 +132,8 @@ func (b *beats) send(ctx context.Context) error {
 
 // describe adds what the proxy says of itself to the reports about its services.
 func (p *Proxy) describe(beat api.ProxyBeat) api.ProxyBeat {
-	config := p.settings.current()
-	beat.Address, beat.Admin = p.ports.advertised(config), p.ports.adminAdvertised(config)
-	beat.Scheme, beat.Entrance = p.ports.clientScheme(config), p.ports.entrance(config)
+	beat.Address, beat.Admin = p.ports.Advertised(), p.ports.AdminAdvertised()
+	beat.Scheme, beat.Entrance = p.clientScheme(), p.entrance()
 	beat.Leaving, beat.Level = p.leaving.Load(), api.LevelSupported
 	if certificate := p.settings.initial.Security.TLS; certificate != nil {
 		beat.Certificate = api.CertificateValidity(certificate.Validity())

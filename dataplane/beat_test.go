@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/stead-io/stead/dataplane/internal/ports"
 )
 
 // TestDistantBeats checks that a proxy far away from the control plane gets its beats through, and does not warn.
@@ -55,7 +57,7 @@ func TestChallengeIsRepeatedAtOnce(t *testing.T) {
 // beating returns a proxy without sockets, which has only what its beats need.
 func beating(t *testing.T, fake *fakeControl, logger *slog.Logger) *Proxy {
 	t.Helper()
-	proxy := &Proxy{settings: settings{initial: NewConfig()}, control: fake, logger: logger}
+	proxy := &Proxy{settings: settings{initial: NewConfig()}, ports: new(ports.Ports), control: fake, logger: logger}
 	if err := proxy.openServices(); err != nil {
 		t.Fatal(err)
 	}

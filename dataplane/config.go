@@ -247,7 +247,7 @@ func (c Config) Validate() error {
 			return problem
 		}
 	}
-	if err := errors.Join(c.TCP.validate(), c.Trail.validate(), c.StickyCookie.validate(), c.AccessLog.Validate(), c.Tracing.Validate(), validateLongRunningPaths(c.LongRunningPaths), validateHealthPath(c.HealthPath)); err != nil {
+	if err := errors.Join(c.TCP.Validate(), c.Trail.validate(), c.StickyCookie.validate(), c.AccessLog.Validate(), c.Tracing.Validate(), validateLongRunningPaths(c.LongRunningPaths), validateHealthPath(c.HealthPath)); err != nil {
 		return err
 	}
 	if c.HeadMax < headMaxMin || c.HeadMax > headMaxMax {

@@ -5,16 +5,10 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/dataplane/internal/hosttable"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/http/wire"
 )
-
-// certifiedNames returns the names in the certificate that a client gets for a name.
-func (p *Proxy) certifiedNames(name string) []string {
-	return transport.CertificatesByName(p.dispatcher.certificateOf, p.settings.initial.SecurityClients.Certificate).Names(name)
-}
 
 // listedHost is what the table of hosts says of a request's host. For some hosts, it responds in place of a node.
 type listedHost struct {

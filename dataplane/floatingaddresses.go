@@ -95,11 +95,11 @@ func (f *floatingAddresses) start(p *Proxy) {
 	if f == nil {
 		return
 	}
-	for _, warning := range floatingWarnings(p.ports.address, p.ports.adminAddress) {
-		p.logger.Warn(warning, "address", p.ports.address, "admin", p.ports.adminAddress)
+	for _, warning := range floatingWarnings(p.ports.Address, p.ports.AdminAddress) {
+		p.logger.Warn(warning, "address", p.ports.Address, "admin", p.ports.AdminAddress)
 	}
 	f.keeper = floating.New(floating.Config{
-		ID: f.config.ID, Admin: p.ports.adminAdvertised(f.config), Addresses: f.config.FloatingAddresses, Interface: f.device,
+		ID: f.config.ID, Admin: p.ports.AdminAdvertised(), Addresses: f.config.FloatingAddresses, Interface: f.device,
 		Members: client.SavedMembers(f.config.DataDir, f.config.Control), Connect: f.connect, Ask: f.ask, Logger: p.logger,
 		Ready: func() bool {
 			return p.dispatcher.lack() == nil && !p.leaving.Load() && !p.first.links.YieldsFloating()

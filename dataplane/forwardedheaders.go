@@ -3,9 +3,9 @@ package dataplane
 import (
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 
+	"github.com/stead-io/stead/dataplane/internal/ports"
 	"github.com/stead-io/stead/internal/http/forwarded"
 	"github.com/stead-io/stead/internal/http/wire"
 )
@@ -91,20 +91,12 @@ type forwardingInfo struct {
 func (c *clientRequest) initForwarding() {
 	f, config := &c.forwarding, &c.handler.forwarding.config
 	f.lines, f.fixed = f.lines[:0], 0
-	f.peer = forwarded.Peer{Addr: addressOf(c.conn.RemoteAddr())}
+	f.peer = forwarded.Peer{Addr: ports.AddressOf(c.conn.RemoteAddr())}
 	f.peer.Trusted = config.TrustedProxies.Contain(f.peer.Addr)
 	f.peer.Secure = c.conn.IsTLS()
 	if f.id = nil; config.RequestID && !(f.peer.Trusted && c.conn.Fault() == nil && f.acceptID(&c.head.Head)) {
 		f.generateID()
 	}
-}
-
-// addressOf returns the IP address without port and zone.
-func addressOf(addr net.Addr) netip.Addr {
-	if tcp, ok := addr.(*net.TCPAddr); ok {
-		return tcp.AddrPort().Addr().Unmap().WithZone("")
-	}
-	return netip.Addr{}
 }
 
 // clientAddr returns the address of the client, according to the trusted proxies in front of this one.

@@ -3,12 +3,11 @@ package dataplane
 import (
 	"context"
 	"errors"
-	"net"
 	"os"
 	"sync"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/dataplane/internal/ports"
 )
 
 // errNoRing keeps a proxy that could not route requests from replacing one that can.
@@ -24,20 +23,13 @@ type Predecessor struct {
 	HTTPS, TCP *os.File
 }
 
-func (p *Predecessor) close() {
-	_ = p.Clients.Close()
-	_ = p.Admin.Close()
-	_ = p.HTTPS.Close()
-	_ = p.TCP.Close()
-}
-
 // ListenerFiles returns copies of the listening sockets for a process that replaces this one, and stops writing the
 // rings and routes to disk. FinishRestart or AbortRestart must follow.
 func (p *Proxy) ListenerFiles() (clients, admin *os.File, err error) {
-	if clients, err = transport.ListenerFile(p.ports.clients); err != nil {
+	if clients, err = ports.File(p.ports.Clients); err != nil {
 		return nil, nil, err
 	}
-	if admin, err = transport.ListenerFile(p.ports.admin); err != nil {
+	if admin, err = ports.File(p.ports.Admin); err != nil {
 		_ = clients.Close()
 		return nil, nil, err
 	}
@@ -46,17 +38,10 @@ func (p *Proxy) ListenerFiles() (clients, admin *os.File, err error) {
 }
 
 // HTTPSListenerFile returns a copy of the socket for Config.HTTPSListen, or nil if there is none.
-func (p *Proxy) HTTPSListenerFile() (*os.File, error) { return listenerFile(p.ports.https) }
+func (p *Proxy) HTTPSListenerFile() (*os.File, error) { return ports.File(p.ports.HTTPS) }
 
 // TCPListenerFile returns a copy of the socket for Config.TCP, or nil if there is none.
-func (p *Proxy) TCPListenerFile() (*os.File, error) { return listenerFile(p.ports.tcp) }
-
-func listenerFile(optional net.Listener) (*os.File, error) {
-	if optional == nil {
-		return nil, nil
-	}
-	return transport.ListenerFile(optional)
-}
+func (p *Proxy) TCPListenerFile() (*os.File, error) { return ports.File(p.ports.TCP) }
 
 // AbortRestart continues as before ListenerFiles, because the other process could not start.
 func (p *Proxy) AbortRestart() { p.services.reclaimDisk() }

@@ -38,7 +38,7 @@ func TestGracefulRestart(t *testing.T) {
 	first.FinishRestart()
 	closed := make(chan error, 1)
 	go func() { closed <- first.Close(t.Context()) }()
-	awaitClosed(t, first.ports.clients)
+	awaitClosed(t, first.ports.Clients)
 	askUntilClosed(t, idle) // at once, because the first proxy closes idle connections after a few seconds
 	load.await(load.served.Load() + 200)
 	wait.For(t, "the first proxy to close the connections of the load", func() bool { return first.server.Clients() == 0 })
@@ -138,7 +138,7 @@ func TestGracefulRestartAdmin(t *testing.T) {
 	first.FinishRestart()
 	closed := make(chan error, 1)
 	go func() { closed <- first.Close(t.Context()) }()
-	awaitClosed(t, first.ports.admin)
+	awaitClosed(t, first.ports.Admin)
 	_, _ = io.WriteString(early, "GET /readyz HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
 	if got, _ := listen(t, early); !strings.HasPrefix(got, "HTTP/1.1 200 ") {
 		t.Errorf("the client got %q", got)

@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/dataplane/internal/inbound"
 	"github.com/stead-io/stead/dataplane/internal/nodeconns"
 	"github.com/stead-io/stead/dataplane/internal/nodehealth"
+	"github.com/stead-io/stead/dataplane/internal/ports"
 	"github.com/stead-io/stead/dataplane/internal/tracing"
 	"github.com/stead-io/stead/dataplane/internal/traffic"
 	"github.com/stead-io/stead/internal/domains"
@@ -27,7 +28,7 @@ const streamsHeldMax = 256 << 20
 type shared struct {
 	// The proxy owns these.
 	settings   *settings
-	ports      *ports
+	ports      *ports.Ports
 	poller     *poller.Poller
 	seal       *domains.Seal // nil without Config.SealKey
 	access     *accessLog
@@ -45,7 +46,7 @@ type shared struct {
 func newShared(p *Proxy) *shared {
 	config := &p.settings.initial
 	return &shared{
-		settings: &p.settings, ports: &p.ports, poller: p.poller, seal: p.seal, access: &p.access, tracer: p.tracer, ready: p.Ready,
+		settings: &p.settings, ports: p.ports, poller: p.poller, seal: p.seal, access: &p.access, tracer: p.tracer, ready: p.Ready,
 		dispatcher: &p.dispatcher,
 
 		forwarding: newForwardingPolicy(config.Trail),

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/stead-io/stead/dataplane/internal/hosttable"
+	"github.com/stead-io/stead/dataplane/internal/ports"
 	"github.com/stead-io/stead/internal/http/forwarded"
 )
 
@@ -16,13 +17,13 @@ func (l *listedHost) redirectToHTTPS() bool {
 	if l.isForAPI() { // a client that followed the redirect would go on sending its token unencrypted
 		return false
 	}
-	if l.handler.ports.https == nil || l.client.conn.IsTLS() || !l.client.to.listed.HasCertificate() ||
+	if l.handler.ports.HTTPS == nil || l.client.conn.IsTLS() || !l.client.to.listed.HasCertificate() ||
 		forwarded.ClientUsesTLS(&l.client.head.Head, forwarded.Peer{Trusted: true}) || !bytes.HasPrefix(l.client.head.Target, []byte{'/'}) {
 		return false
 	}
 	authority := string(hosttable.Name(l.client.head.Host))
 	if _, port, err := net.SplitHostPort(string(l.client.head.Host)); err == nil && port != "80" { // port 80 may be forwarded, and then 443 is too
-		_, port, _ = net.SplitHostPort(listenerAddr(l.handler.ports.https))
+		_, port, _ = net.SplitHostPort(ports.Addr(l.handler.ports.HTTPS))
 		authority += ":" + port
 	}
 	l.response.added = fmt.Sprintf("Location: https://%s%s\r\n", authority, l.client.head.Target)

@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/dataplane/internal/accesslog"
 	"github.com/stead-io/stead/dataplane/internal/admin"
 	"github.com/stead-io/stead/dataplane/internal/inbound"
+	"github.com/stead-io/stead/dataplane/internal/ports"
 	"github.com/stead-io/stead/dataplane/internal/tracing"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/http/pageguard"
@@ -58,7 +59,7 @@ type Proxy struct {
 	seal     *domains.Seal // nil without Config.SealKey
 
 	poller   *poller.Poller // of the connections of clients, and of those to nodes
-	ports    ports
+	ports    *ports.Ports
 	server   *inbound.Server
 	admin    *admin.Server
 	floating *floatingAddresses // nil: there are none
@@ -70,10 +71,9 @@ type Proxy struct {
 	closeResolver func()   // stops looking up the nodes' names
 	beats         *beats
 
-	metrics        *proxyMetrics
-	access         accessLog
-	tracer         *tracing.Tracer // nil: off
-	missingHeaders atomic.Uint64   // connections closed because they had no PROXY header
+	metrics *proxyMetrics
+	access  accessLog
+	tracer  *tracing.Tracer // nil: off
 
 	tasks     sync.WaitGroup // see startTasks
 	stopTasks context.CancelFunc
@@ -153,7 +153,7 @@ func (p *Proxy) start() (err error) {
 		return err
 	}
 	if err = p.openServices(); err != nil {
-		return errors.Join(err, p.ports.close())
+		return errors.Join(err, p.ports.Close())
 	}
 	p.serve()
 	return nil
@@ -186,14 +186,14 @@ func (p *Proxy) openServices() (err error) {
 func (p *Proxy) serve() {
 	p.settings.status.setLoaded(p.settings.initial.Origin)
 	p.checkOpenFiles(p.settings.initial.Connections)
-	p.server = inbound.ServeAll(p.ports.forClients(), p.inbound(&p.settings.initial))
+	p.server = inbound.ServeAll(p.ports.ForClients(), p.inbound(&p.settings.initial))
 	p.metrics = newProxyMetrics(p)
 	p.serveTCP()
 	p.floating.start(p)
-	p.admin = admin.Serve(p.ports.admin, p.adminConfig())
+	p.admin = admin.Serve(p.ports.Admin, p.adminConfig())
 	p.startTasks()
-	p.logger.Info("proxy is serving", "id", p.settings.initial.ID, "address", p.ports.address, "admin", p.ports.adminAddress, "sockets", p.poller.Way())
-	if p.ports.https != nil {
+	p.logger.Info("proxy is serving", "id", p.settings.initial.ID, "address", p.ports.Address, "admin", p.ports.AdminAddress, "sockets", p.poller.Way())
+	if p.ports.HTTPS != nil {
 		p.logger.Info("proxy is serving HTTPS", "address", p.HTTPSAddr())
 	}
 }
@@ -247,12 +247,6 @@ func (p *Proxy) startTasks() {
 
 // ID returns the id by which the control plane knows the proxy.
 func (p *Proxy) ID() api.ProxyID { return p.settings.initial.ID }
-
-// Addr returns host:port of the clients' port.
-func (p *Proxy) Addr() string { return p.ports.address }
-
-// AdminAddr returns host:port of the admin port.
-func (p *Proxy) AdminAddr() string { return p.ports.adminAddress }
 
 // Done returns a channel that is closed when the proxy has been closed or has failed; see Err.
 func (p *Proxy) Done() <-chan struct{} { return p.done }

@@ -23,8 +23,8 @@ func newProxyMetrics(p *Proxy) *proxyMetrics {
 	m := &proxyMetrics{registry: registry{processmetrics.NewRegistry()}, services: &p.services}
 	m.registerConfig(p)
 	m.registerCertificates(p)
-	m.registerClients(p.server, p.settings.initial.SecurityClients.Encrypted() || p.ports.https != nil)
-	m.counter("stead_proxy_unnamed_connections_total", "Connections from trusted proxies closed because no PROXY header arrived in time.", &p.missingHeaders)
+	m.registerClients(p.server, p.settings.initial.SecurityClients.Encrypted() || p.ports.HTTPS != nil)
+	m.counter("stead_proxy_unnamed_connections_total", "Connections from trusted proxies closed because no PROXY header arrived in time.", &p.ports.MissingHeaders)
 	m.counter("stead_proxy_access_log_dropped_total", "Lines of the access log that were dropped because writing failed or did not keep up.", &p.access.dropped)
 	m.counter("stead_proxy_trace_spans_exported_total", "Spans that the collector accepted.", p.tracer.Exported())
 	m.counter("stead_proxy_trace_spans_dropped_total", "Spans that were dropped because too many waited or the collector did not accept them.", p.tracer.Dropped())

@@ -55,7 +55,7 @@ func TestProxyProtocol(t *testing.T) {
 		no(garbage)
 	}
 	node.none(t)
-	if got := proxy.missingHeaders.Load(); got != 5 {
+	if got := proxy.ports.MissingHeaders.Load(); got != 5 {
 		t.Errorf("%d connections are counted as without a header", got)
 	}
 

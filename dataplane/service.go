@@ -106,7 +106,7 @@ func (s *service) openHosts(ctx context.Context, with *shared, config serviceCon
 	ctx, cancel := context.WithTimeout(ctx, s.settings.initial.FirstWait)
 	defer cancel()
 	return hosttable.Open(ctx, hosttable.Config{
-		Routes: s.routes, DataDir: config.dataDir, Seal: with.seal, HTTPS: with.ports.https != nil, Logger: s.logger,
+		Routes: s.routes, DataDir: config.dataDir, Seal: with.seal, HTTPS: with.ports.HTTPS != nil, Logger: s.logger,
 		IsRestored: config.isRestored || s.routes.Restored() != nil, Changed: with.dispatcher.updateHosts, Revised: config.hasNews,
 		Fetch: func(ctx context.Context, has api.Version) (api.DomainUpdate, error) {
 			return s.control.DomainUpdate(ctx, s.settings.initial.ID, has)

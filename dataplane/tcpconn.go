@@ -7,6 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/dataplane/internal/placement"
+	"github.com/stead-io/stead/dataplane/internal/ports"
 	"github.com/stead-io/stead/internal/http/tunnel"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/shardkey"
@@ -15,7 +16,7 @@ import (
 // tcpConn is a connection of the TCP port on its way to a node. It implements sender.
 type tcpConn struct {
 	port    *tcpPort
-	client  tcpClient
+	client  ports.TCPClient
 	started time.Time
 
 	chosen   dispatch
@@ -73,14 +74,14 @@ func (*tcpConn) bodyLost() bool { return false }
 
 // findKey returns the key of the connection, or nil if any node may get it.
 func (c *tcpConn) findKey() ([]byte, *api.Problem) {
-	if c.port.config.Key == TCPKeyClientIP {
+	if c.port.config.Key == ports.TCPKeyClientIP {
 		return c.addressKey(), nil
 	}
 	hosts := c.to.handler.hosts.Table()
 	if hosts == nil {
 		return nil, noHosts()
 	}
-	name := c.client.serverName
+	name := c.client.ServerName
 	key, err := shardkey.FromServerName(c.to.ring.Rules, name, hosts.Find(name).Key())
 	if err != shardkey.ErrNoKey {
 		problem, _ := errors.AsType[*api.Problem](err)
@@ -98,7 +99,7 @@ func (c *tcpConn) findKey() ([]byte, *api.Problem) {
 	return nil, api.NewProblem(api.CodeNoKey, "the server name is not a listed host, and no key rule on hosts applies to it")
 }
 
-func (c *tcpConn) addressKey() []byte { return c.client.ends.Source.Addr().AppendTo(nil) }
+func (c *tcpConn) addressKey() []byte { return c.client.Ends.Source.Addr().AppendTo(nil) }
 
 // dial makes one attempt to connect, and records the outcome.
 func (c *tcpConn) dial(to upstream.Target) (net.Conn, error) {
@@ -127,7 +128,7 @@ func (c *tcpConn) runTunnel(node net.Conn) {
 	c.count(nil)
 	passing := &upgradedConn{
 		Tunnel: tunnel.New(tunnel.Config{
-			Client:   tunnel.Endpoint{Conn: c.client.conn, Early: c.client.takeForNode(c.port.config.ProxyProtocol), Sent: &metrics.toClients},
+			Client:   tunnel.Endpoint{Conn: c.client.Conn, Early: c.client.TakeForNode(c.port.config.ProxyProtocol), Sent: &metrics.toClients},
 			Node:     tunnel.Endpoint{Conn: node, Sent: &metrics.toNodes},
 			Protocol: tunnel.TCP, Idle: h.settings.initial.TunnelIdle, Pipes: h.pipes,
 		}),
@@ -143,5 +144,5 @@ func (c *tcpConn) runTunnel(node net.Conn) {
 func (c *tcpConn) refuse(problem *api.Problem) {
 	c.count(problem)
 	c.logProblem(problem)
-	c.client.tell(problem)
+	c.client.Tell(problem)
 }

@@ -13,12 +13,13 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/dataplane/internal/ports"
 	"github.com/stead-io/stead/internal/testkit/authority"
 	"github.com/stead-io/stead/tests/wait"
 )
 
-func byServerName(c *Config) { c.TCP.Listen, c.TCP.Key = "127.0.0.1:0", TCPKeyServerName }
-func byClientIP(c *Config)   { c.TCP.Listen, c.TCP.Key = "127.0.0.1:0", TCPKeyClientIP }
+func byServerName(c *Config) { c.TCP.Listen, c.TCP.Key = "127.0.0.1:0", ports.TCPKeyServerName }
+func byClientIP(c *Config)   { c.TCP.Listen, c.TCP.Key = "127.0.0.1:0", ports.TCPKeyClientIP }
 
 // greet sends a node's name before the client has said anything, and then sends back what it receives.
 func greet(conn net.Conn, name string) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/dataplane/internal/accesslog"
+	"github.com/stead-io/stead/dataplane/internal/ports"
 	"github.com/stead-io/stead/dataplane/internal/tlshello"
 	"github.com/stead-io/stead/internal/proxyproto"
 )
@@ -119,12 +120,12 @@ func TestTCPProxyProtocol(t *testing.T) {
 	view := ringOf(t, 1, 1, startGreeter(t, "n1"), startGreeter(t, "n2"))
 	sending := func(version string) func(*Config) { return func(c *Config) { c.TCP.ProxyProtocol = version } }
 
-	proxy, _ := start(t, view, patient, byClientIP, sending(ProxyProtocolV2))
+	proxy, _ := start(t, view, patient, byClientIP, sending(ports.ProxyProtocolV2))
 	conn := dialTCP(t, proxy, 9)
-	header := proxyproto.Header{Source: addrPortOf(conn.LocalAddr()), Destination: addrPortOf(conn.RemoteAddr())}
+	header := proxyproto.Header{Source: ports.AddrPortOf(conn.LocalAddr()), Destination: ports.AddrPortOf(conn.RemoteAddr())}
 	expect(t, conn, holderOf(view, "127.0.0.9")+string(header.AppendV2(nil)))
 
-	balanced, _ := start(t, view, patient, byClientIP, proxyProtocol, sending(ProxyProtocolV1))
+	balanced, _ := start(t, view, patient, byClientIP, proxyProtocol, sending(ports.ProxyProtocolV1))
 	for i, early := range []string{"", "sent with the header", "", "x", "", ""} {
 		client := fmt.Sprint("192.0.2.", i)
 		line := "PROXY TCP4 " + client + " 198.51.100.1 5000 1883\r\n"
@@ -184,7 +185,7 @@ func TestTCPAccessLog(t *testing.T) {
 
 func TestTCPConfig(t *testing.T) {
 	t.Parallel()
-	f := func(tcp TCPConfig, state api.State, want string) {
+	f := func(tcp ports.TCPConfig, state api.State, want string) {
 		t.Helper()
 		config := NewConfig()
 		config.Listen, config.AdminListen, config.TCP, config.Logger, config.FirstWait = "127.0.0.1:0", "127.0.0.1:0", tcp, discard, never
@@ -196,9 +197,9 @@ func TestTCPConfig(t *testing.T) {
 			t.Errorf("%+v: %v, want %q", tcp, err, want)
 		}
 	}
-	f(TCPConfig{Key: "sni"}, api.StateNone, "need --tcp-listen")
-	f(TCPConfig{Listen: "6379", Key: "sni"}, api.StateNone, "not host:port")
-	f(TCPConfig{Listen: "127.0.0.1:0"}, api.StateNone, "needs --tcp-key")
-	f(TCPConfig{Listen: "127.0.0.1:0", Key: "sni", ProxyProtocol: "true"}, api.StateNone, "off, v1 or v2")
-	f(TCPConfig{Listen: "127.0.0.1:0", Key: "sni"}, api.StateManaged, "--state none")
+	f(ports.TCPConfig{Key: "sni"}, api.StateNone, "need --tcp-listen")
+	f(ports.TCPConfig{Listen: "6379", Key: "sni"}, api.StateNone, "not host:port")
+	f(ports.TCPConfig{Listen: "127.0.0.1:0"}, api.StateNone, "needs --tcp-key")
+	f(ports.TCPConfig{Listen: "127.0.0.1:0", Key: "sni", ProxyProtocol: "true"}, api.StateNone, "off, v1 or v2")
+	f(ports.TCPConfig{Listen: "127.0.0.1:0", Key: "sni"}, api.StateManaged, "--state none")
 }

@@ -214,7 +214,7 @@ func TestTCPGracefulRestart(t *testing.T) {
 	first.FinishRestart()
 	closed := make(chan error, 1)
 	go func() { closed <- first.Close(t.Context()) }()
-	awaitClosed(t, first.ports.tcp)
+	awaitClosed(t, first.ports.TCP)
 	expectEcho(t, openTCP(t, first, "n2"))
 	expectEcho(t, kept)
 

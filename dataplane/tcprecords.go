@@ -50,16 +50,16 @@ func (c *tcpConn) logTunnel(ended *tunnel.Tunnel, reason tunnel.CloseReason) {
 }
 
 func (c *tcpConn) logProblem(problem *api.Problem) {
-	c.log(accesslog.Entry{Status: problem.Status, In: int64(len(c.client.received)), Problem: string(problem.Code), Ended: problem.Detail})
+	c.log(accesslog.Entry{Status: problem.Status, In: int64(len(c.client.Received)), Problem: string(problem.Code), Ended: problem.Detail})
 }
 
 // log completes an entry, and writes it to the access log. The server name is the target; like any key, it is hidden by default.
 func (c *tcpConn) log(entry accesslog.Entry) {
 	c.to.handler.access.write(entry.Status, func(to *accesslog.Log) bool {
-		entry.Time, entry.Duration, entry.Client = c.started, time.Since(c.started), c.client.ends.Source.Addr()
+		entry.Time, entry.Duration, entry.Client = c.started, time.Since(c.started), c.client.Ends.Source.Addr()
 		entry.TCP, entry.Method, entry.Target = true, []byte(http.MethodConnect), []byte("-")
-		if to.Keys() && len(c.client.serverName) > 0 {
-			entry.Target = c.client.serverName
+		if to.Keys() && len(c.client.ServerName) > 0 {
+			entry.Target = c.client.ServerName
 		}
 		entry.Node, entry.HasKey, entry.Slot, entry.Retries = string(c.to.node.ID), c.to.headers.Key != nil, uint16(c.to.headers.Slot), c.retries
 		entry.Service = c.chosen.service()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/dataplane/internal/nodeconns"
+	"github.com/stead-io/stead/dataplane/internal/ports"
 	"github.com/stead-io/stead/dataplane/internal/tracing"
 	"github.com/stead-io/stead/internal/http/tunnel"
 	"github.com/stead-io/stead/internal/http/upstream"
@@ -189,7 +190,7 @@ func peerAddr(addr net.Addr) netip.AddrPort {
 	if !ok {
 		return netip.AddrPort{}
 	}
-	return netip.AddrPortFrom(addressOf(addr), uint16(tcp.Port))
+	return netip.AddrPortFrom(ports.AddressOf(addr), uint16(tcp.Port))
 }
 
 func (p *Proxy) closeTracer(ctx context.Context) {

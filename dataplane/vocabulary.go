@@ -5,6 +5,7 @@ import (
 
 	"github.com/stead-io/stead/dataplane/internal/accesslog"
 	"github.com/stead-io/stead/dataplane/internal/floating/netif"
+	"github.com/stead-io/stead/dataplane/internal/ports"
 )
 
 // AccessLogFormat says how the access log writes a request.
@@ -15,6 +16,18 @@ const (
 	AccessLogJSON     = accesslog.JSON
 	AccessLogCombined = accesslog.Combined
 	AccessLogOff      = accesslog.Off
+)
+
+// TCPConfig configures the port for clients of other protocols than HTTP.
+type TCPConfig = ports.TCPConfig
+
+// Values for Config.TCP.
+const (
+	TCPKeyServerName = ports.TCPKeyServerName
+	TCPKeyClientIP   = ports.TCPKeyClientIP
+	ProxyProtocolOff = ports.ProxyProtocolOff
+	ProxyProtocolV1  = ports.ProxyProtocolV1
+	ProxyProtocolV2  = ports.ProxyProtocolV2
 )
 
 // CheckFloatingAddress returns an error if an address cannot float between proxies.

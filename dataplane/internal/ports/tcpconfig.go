@@ -1,4 +1,4 @@
-package dataplane
+package ports
 
 import (
 	"errors"
@@ -24,7 +24,7 @@ const (
 )
 
 // TCPConfig configures a port whose connections the proxy passes to nodes unchanged, whatever their protocol. The cluster must have the
-// mode none. The connections are tunnels. Config.HeadMax and Config.HeadTimeout limit a TLS hello.
+// mode none. The connections are tunnels. --head-max and --head-timeout limit a TLS hello.
 //
 //   - With several services, a connection goes where a request for its server name and the path / would. With TCPKeyClientIP it has no
 //     name. Only the service that gets it must have the mode none.
@@ -35,13 +35,13 @@ const (
 //     another node at once.
 //   - Each side can close its direction, and go on reading. If one side resets the connection, the proxy resets the other side. If the
 //     proxy itself ends a connection, it resets both, except a side that has already got the other one's end.
-//   - A connection counts towards Config.Connections and Config.ConnectionsPerAddress. A proxy that stops, or is replaced by SIGUSR2,
+//   - A connection counts towards --connections and --connections-per-address. A proxy that stops, or is replaced by SIGUSR2,
 //     keeps it for up to --stop-timeout.
 //   - Health checks have no PROXY header.
 //   - The access log has a line for each connection when it ends, which says why the proxy has refused or ended it. The metrics
 //     stead_proxy_tcp_* count connections and bytes.
-//   - The members' DNS and the targets for Prometheus take a proxy's host from Config.Listen. If that stays on loopback, name the
-//     machine's address in Config.Advertise.
+//   - The members' DNS and the targets for Prometheus take a proxy's host from --listen. If that stays on loopback, name the
+//     machine's address in --advertise.
 type TCPConfig struct {
 	// Listen is host:port; port 0 chooses a free one. Empty: there is no such port.
 	Listen string
@@ -51,7 +51,8 @@ type TCPConfig struct {
 	ProxyProtocol string
 }
 
-func (c TCPConfig) validate() error {
+// Validate returns the first error in the configuration.
+func (c TCPConfig) Validate() error {
 	sendsHeader := c.ProxyProtocol != "" && c.ProxyProtocol != ProxyProtocolOff
 	if c.Listen == "" {
 		if c.Key != "" || sendsHeader {
