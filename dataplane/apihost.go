@@ -88,7 +88,7 @@ func (a *apiRelay) relay(from *clientRequest) (response client.RelayedResponse, 
 	}
 	ctx, stop := untilAborted(to.handler.aborted)
 	defer stop()
-	response, err := to.handler.leader.control.Relay(client.WithIdempotencyKey(ctx, key), request)
+	response, err := to.handler.relay(client.WithIdempotencyKey(ctx, key), request)
 	if err == nil || errors.As(err, &problem) {
 		return response, problem
 	}

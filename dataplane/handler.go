@@ -1,12 +1,15 @@
 package dataplane
 
 import (
+	"context"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/dataplane/internal/caches"
+	"github.com/stead-io/stead/dataplane/internal/cachewatch"
 	"github.com/stead-io/stead/dataplane/internal/hosttable"
 	"github.com/stead-io/stead/dataplane/internal/inbound"
 	"github.com/stead-io/stead/dataplane/internal/nodeconns"
@@ -64,7 +67,8 @@ type handler struct {
 	hosts      *hosttable.Follower
 	transports *nodeconns.Transports
 	health     *nodehealth.Failures
-	leader     *leader
+	leader     *cachewatch.Leader
+	relay      func(context.Context, client.RelayedRequest) (client.RelayedResponse, error)
 	tunnels    *tunnels
 	metrics    *metrics
 	traffic    *traffic.Reporter
@@ -84,7 +88,7 @@ type handler struct {
 // newHandler is called when the service has all other parts that requests use.
 func newHandler(with *shared, s *service, config serviceConfig) *handler {
 	h := &handler{
-		shared: with, logger: s.logger, routes: s.routes, hosts: s.hosts, transports: s.transports, health: s.health, leader: s.leader,
+		shared: with, logger: s.logger, routes: s.routes, hosts: s.hosts, transports: s.transports, health: s.health, leader: s.leader, relay: s.control.Relay,
 		tunnels: s.tunnels, metrics: s.metrics, traffic: s.traffic, aborted: s.aborted,
 
 		isNew: config.isNew, bodyShare: with.bodyBudget.Share(), streamShare: with.streamBudget.Share(),

@@ -184,7 +184,7 @@ func (p *purge) judge(nodes []*caches.Node, now time.Time) purgeVerdict {
 			verdict.Nodes[node.ID] = visit.status
 		case isDown && node.Slots > 0:
 			miss(node, "is down, and has slots")
-		case isDown && node.CacheEpoch == 0 && !p.x.handler.leader.isRingCurrent(): // below api.CacheEpochLevel, its return renews its epoch
+		case isDown && node.CacheEpoch == 0 && !p.x.handler.leader.IsRingCurrent(): // below api.CacheEpochLevel, its return renews its epoch
 			miss(node, "was down, and no leader confirms that it still is")
 		case isDown && node.CacheEpoch != 0 && !p.renewed[node.ID]:
 			unrenewed = append(unrenewed, node.ID)
@@ -216,7 +216,7 @@ func (p *purge) renew(nodes []api.NodeID, now time.Time) bool {
 	}
 	ctx, cancel := context.WithDeadline(context.Background(), p.x.delivery.deadline)
 	defer cancel()
-	awaited, err := p.x.handler.leader.agreeOnEpochs(ctx, p.x.route.cache.tier, nodes)
+	awaited, err := p.x.handler.leader.AgreeOnEpochs(ctx, p.x.route.cache.tier, nodes)
 	switch {
 	case err != nil && (ctx.Err() == nil || p.obstacle == ""):
 		p.obstacle = fmt.Sprintf("no leader confirms the epochs of the caches: %v", err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
+	"github.com/stead-io/stead/dataplane/internal/cachewatch"
 	"github.com/stead-io/stead/dataplane/internal/hosttable"
 	"github.com/stead-io/stead/dataplane/internal/inbound"
 	"github.com/stead-io/stead/dataplane/internal/nodeconns"
@@ -24,7 +25,7 @@ type service struct {
 	added    api.Service // only name and id count; empty for the first service
 	logger   *slog.Logger
 	control  control
-	leader   *leader
+	leader   *cachewatch.Leader
 	routes   *routing.Follower
 	hosts    *hosttable.Follower
 
@@ -73,7 +74,7 @@ func openService(ctx context.Context, with *shared, config serviceConfig) (*serv
 		return nil, err
 	}
 	s := &service{
-		settings: with.settings, logger: config.logger, control: config.control, leader: newLeader(initial.ID, config.control), added: config.added,
+		settings: with.settings, logger: config.logger, control: config.control, leader: cachewatch.NewLeader(initial.ID, config.control), added: config.added,
 		routes: routes, tunnels: newTunnels(initial.OnMove), transports: openTransports(with, routes), links: nodehealth.NewLinks(),
 		health: nodehealth.NewFailures(routes, config.logger), stopTasks: func() {}, aborted: make(chan struct{}),
 	}
@@ -128,7 +129,8 @@ func (s *service) start(server *inbound.Server) {
 		Deadline: func() time.Duration { return s.settings.current().Deadline },
 	}
 	s.tasks.Go(func() { nodehealth.WatchDownNodes(ctx, down) })
-	s.tasks.Go(func() { s.watchCaches(ctx) })
+	cacheWatch := &cachewatch.Watcher{Routes: s.routes, Chooser: &s.handler.caches, Leader: s.leader, Transports: s.transports, Logger: s.logger}
+	s.tasks.Go(func() { cacheWatch.Run(ctx) })
 	if s.settings.initial.OnMove == OnMoveClose {
 		s.tasks.Go(func() { s.endMovedCalls(ctx) })
 	}

@@ -1,13 +1,10 @@
 package dataplane
 
 import (
-	"context"
-	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/dataplane/internal/caches"
 	"github.com/stead-io/stead/internal/routing"
 )
 
@@ -78,35 +75,6 @@ func (s *service) hear(response api.ProxyBeatResponse, sent api.Version, began t
 	s.hosts.Hear(response.Domains)
 	s.links.Hear(response, time.Now())
 	if response.Version == sent {
-		s.leader.ringConfirmed.Store(&began)
-		s.leader.lapsed.Reset(silenceMax - time.Since(began))
+		s.leader.ConfirmRing(began)
 	}
-}
-
-// leader is what the requests of a service need from the leader of the control plane.
-type leader struct {
-	id      api.ProxyID
-	control control
-
-	ringConfirmed atomic.Pointer[time.Time] // when the last beat began whose response named the proxy's own ring
-	lapsed        *time.Timer               // fires when isRingCurrent becomes false
-}
-
-func newLeader(id api.ProxyID, members control) *leader {
-	return &leader{id: id, control: members, lapsed: time.NewTimer(silenceMax)}
-}
-
-// isRingCurrent reports whether the leader has lately confirmed that there is no newer ring.
-func (l *leader) isRingCurrent() bool {
-	confirmed := l.ringConfirmed.Load()
-	return confirmed != nil && time.Since(*confirmed) < silenceMax
-}
-
-// agreeOnEpochs has the leader renew the epochs of some caches, and returns the proxies that may lack the present epoch of any cache.
-func (l *leader) agreeOnEpochs(ctx context.Context, tier *caches.Tier, passed []api.NodeID) ([]api.ProxyID, error) {
-	response, err := l.control.PassCaches(ctx, l.id, api.PassedCaches{Version: tier.View.Table.Version, Nodes: passed})
-	if err == nil && len(response.Awaited) == 0 {
-		tier.MarkAgreed()
-	}
-	return response.Awaited, err
 }

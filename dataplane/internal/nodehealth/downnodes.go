@@ -18,8 +18,8 @@ const (
 	// DownSilenceMax is how long a node that is down may be silent before the proxy stops waiting for it, if another node has
 	// the slot. Responses that are on their way arrive in this time.
 	DownSilenceMax = nodeconns.PingTimeout
-	// PingInterval is the time between two pings of a node that is down, and for which requests wait.
-	PingInterval = time.Second
+	// pingInterval is the time between two pings of a node that is down, and for which requests wait.
+	pingInterval = time.Second
 	// SearchInterval is the time between two searches for requests that wait for nodes that are down.
 	SearchInterval = 250 * time.Millisecond
 	// searchTime is how long the search goes on after the last one that found any. Requests that were routed by an
@@ -181,7 +181,7 @@ func (d *downNodes) check(w Waiter, now time.Time) {
 
 // ping sends a request to a node in a separate goroutine, to find out whether it responds.
 func (d *downNodes) ping(ctx context.Context, to upstream.Target, node *downNode, now time.Time) {
-	node.pinging, node.nextPing = true, now.Add(PingInterval)
+	node.pinging, node.nextPing = true, now.Add(pingInterval)
 	responds := d.Transports.RespondsToTCP
 	if node.speaksHTTP {
 		responds = d.Transports.Responds
