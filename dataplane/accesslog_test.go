@@ -154,7 +154,7 @@ func TestAccessLogReload(t *testing.T) {
 		return proxy.Reload(next)
 	}
 	ended := func() {
-		wait.For(t, "the end of all requests", func() bool { return proxy.first.metrics.inFlight.Load() == 0 })
+		wait.For(t, "the end of all requests", func() bool { return valueOf(proxy, "requests_in_flight") == 0 })
 	}
 	served(t, proxy, getA, "ok")
 	ended()

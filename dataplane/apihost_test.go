@@ -7,10 +7,12 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/internal/http/forwarded"
 	"github.com/stead-io/stead/internal/tokens"
 	"github.com/stead-io/stead/tests/wait"
@@ -21,7 +23,10 @@ func (*fakeControl) Relay(context.Context, client.RelayedRequest) (client.Relaye
 }
 
 // apiControl lists a host for the control API. Its members hang at /v1/keys/usage, and cannot be reached otherwise.
-type apiControl struct{ *fakeControl }
+type apiControl struct {
+	*fakeControl
+	hanging *atomic.Int32
+}
 
 func (c apiControl) DomainUpdate(context.Context, api.ProxyID, api.Version) (api.DomainUpdate, error) {
 	view, _ := c.current()
@@ -31,6 +36,7 @@ func (c apiControl) DomainUpdate(context.Context, api.ProxyID, api.Version) (api
 
 func (c apiControl) Relay(ctx context.Context, request client.RelayedRequest) (client.RelayedResponse, error) {
 	if request.Path == "/v1/keys/usage" {
+		c.hanging.Add(1)
 		<-ctx.Done()
 	}
 	return c.fakeControl.Relay(ctx, request)
@@ -42,7 +48,8 @@ func TestAPIHostWithoutMembers(t *testing.T) {
 	config.Listen, config.AdminListen, config.Logger = "127.0.0.1:0", "127.0.0.1:0", discard
 	config.Trail.TrustedProxies = forwarded.Networks{netip.MustParsePrefix("127.0.0.0/8")}
 	patient(&config)
-	proxy, err := open(config, apiControl{newFakeControl(ringOf(t, 1, 1, up("n1", "127.0.0.1:1")))})
+	var hanging atomic.Int32
+	proxy, err := open(config, apiControl{newFakeControl(ringOf(t, 1, 1, up("n1", "127.0.0.1:1"))), &hanging})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +57,7 @@ func TestAPIHostWithoutMembers(t *testing.T) {
 	abort()
 	defer func() {
 		_ = proxy.Close(aborting) // it reports the requests that it has aborted
-		wait.For(t, "the requests to end", func() bool { return proxy.first.handler.api.requests.Load() == 0 })
+		wait.For(t, "the requests to end", func() bool { return valueOf(proxy, "requests_in_flight") == 0 })
 	}()
 	wait.For(t, "the table of hosts", func() bool { return proxy.Ready() == nil })
 
@@ -77,9 +84,9 @@ func TestAPIHostWithoutMembers(t *testing.T) {
 	f("POST /v1/keys/delete", secure+"If-Match: \"4\"\r\n", http.StatusBadRequest, "If-Match")
 	f("POST /v1/keys/delete", secure+"Idempotency-Key:\r\n", http.StatusBadRequest, "Idempotency-Key")
 
-	for range apiRequestsMax {
+	for range forward.APIRequestsMax {
 		send("GET /v1/keys/usage", secure)
 	}
-	wait.For(t, "the requests to hang", func() bool { return proxy.first.handler.api.requests.Load() == apiRequestsMax })
+	wait.For(t, "the requests to hang", func() bool { return hanging.Load() == forward.APIRequestsMax })
 	f("GET /v1/keys", secure, http.StatusServiceUnavailable, "overloaded")
 }

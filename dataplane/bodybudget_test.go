@@ -23,7 +23,7 @@ func TestBodyBudgetExceeded(t *testing.T) {
 	served(t, proxy, post("/kv/a", upstream.ReplayMax/2), "ok")
 	served(t, proxy, post("/x", upstream.ShortBodyMax/2), "ok")
 	refused(t, proxy, post("/x", 2*upstream.ShortBodyMax), 503, string(api.CodeOverloaded))
-	if proxy.first.handler.bodyBudget.Reserved() != 0 {
-		t.Errorf("%d bytes remain reserved", proxy.first.handler.bodyBudget.Reserved())
+	if proxy.dispatcher.BodyBudget().Reserved() != 0 {
+		t.Errorf("%d bytes remain reserved", proxy.dispatcher.BodyBudget().Reserved())
 	}
 }

@@ -217,7 +217,7 @@ func TestHangingCacheWithoutALeader(t *testing.T) {
 	control := newFakeControl(view)
 	control.beatError = errors.New("no leader")
 	proxy := startWith(t, control, patient)
-	request, own := requestFor("PUT", keyAt(view, "n1")), proxy.first.handler.caches.Tier(view).Primary(view.Slot([]byte(keyAt(view, "n1"))))
+	request, own := requestFor("PUT", keyAt(view, "n1")), proxy.first.caches.Tier(view).Primary(view.Slot([]byte(keyAt(view, "n1"))))
 	_, _ = io.WriteString(dial(t, proxy), request)
 	wait.For(t, "the cache to count as hanging", own.Hangs)
 	served(t, proxy, request, "n2")
@@ -340,7 +340,7 @@ func TestSlowBodyGoesByTheNewRing(t *testing.T) {
 	proxy, control := start(t, view, patient)
 	conn := dial(t, proxy)
 	_, _ = io.WriteString(conn, "PUT /kv/"+keyAt(view, "n1")+" HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\na")
-	wait.For(t, "the request", func() bool { return proxy.first.metrics.inFlight.Load() == 1 })
+	wait.For(t, "the request", func() bool { return valueOf(proxy, "requests_in_flight") == 1 })
 	c.nodes[0].Status = ring.StatusDraining
 	control.publish(c.ring(t, 2))
 	control.awaitBeat(t, func(beat api.ProxyBeat) bool { return beat.Version.Number == 2 })

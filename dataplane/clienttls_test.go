@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/internal/testkit/authority"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -72,7 +73,7 @@ func (s serverCert) dial(t testing.TB, proxy *Proxy, protocols ...string) *tls.C
 func TestClientTLS(t *testing.T) {
 	t.Parallel()
 	node, cert := startNode(t, resp(okResponse)), newServerCert(t)
-	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())), cert.security(t), func(c *Config) { c.Trail = newForwardingConfig() })
+	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())), cert.security(t), func(c *Config) { c.Trail = forward.NewForwardingConfig() })
 	f := func(protocols ...string) {
 		t.Helper()
 		conn := cert.dial(t, proxy, protocols...)

@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/dataplane/internal/accesslog"
 	"github.com/stead-io/stead/dataplane/internal/errorpages"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/dataplane/internal/inbound"
 	"github.com/stead-io/stead/dataplane/internal/tracing"
 	"github.com/stead-io/stead/internal/http/tunnel"
@@ -49,9 +50,6 @@ const (
 	// MuxOff uses HTTP/1.1 to all nodes.
 	MuxOff = "off"
 )
-
-// durationMax keeps sums of durations from overflowing.
-const durationMax = 10 * 365 * 24 * time.Hour
 
 // Values of Config.HeadMax, in bytes.
 const (
@@ -211,8 +209,8 @@ func NewConfig() Config {
 		OnMove:             OnMoveClose,
 		TunnelIdle:         tunnelIdleDefault,
 		FirstWait:          firstWaitDefault,
-		Trail:              newForwardingConfig(),
-		StickyCookie:       newStickyCookie(),
+		Trail:              forward.NewForwardingConfig(),
+		StickyCookie:       forward.NewStickyCookie(),
 		AccessLog:          accesslog.Config{Format: accesslog.Off, Sample: 1},
 		Tracing:            tracing.Config{Sample: tracing.SampleDefault},
 		Mux:                muxDefault,
@@ -247,7 +245,9 @@ func (c Config) Validate() error {
 			return problem
 		}
 	}
-	if err := errors.Join(c.TCP.Validate(), c.Trail.validate(), c.StickyCookie.validate(), c.AccessLog.Validate(), c.Tracing.Validate(), validateLongRunningPaths(c.LongRunningPaths), validateHealthPath(c.HealthPath)); err != nil {
+	err := errors.Join(c.TCP.Validate(), c.Trail.Validate(), c.StickyCookie.Validate(), c.AccessLog.Validate(), c.Tracing.Validate(),
+		forward.ValidateLongRunningPaths(c.LongRunningPaths), forward.ValidateHealthPath(c.HealthPath))
+	if err != nil {
 		return err
 	}
 	if c.HeadMax < headMaxMin || c.HeadMax > headMaxMax {
@@ -281,8 +281,8 @@ func (c Config) Validate() error {
 		"deadline": c.Deadline, "head timeout": c.HeadTimeout, "idle timeout": c.IdleTimeout,
 		"stream timeout": c.StreamTimeout, "long-running timeout": c.LongRunningTimeout, "upstream idle": c.UpstreamIdle, "tunnel idle timeout": c.TunnelIdle, "first wait": c.FirstWait,
 	} {
-		if duration <= 0 || duration > durationMax {
-			return fmt.Errorf("the %s must be more than 0 and at most %v, not %v", name, durationMax, duration)
+		if duration <= 0 || duration > forward.DurationMax {
+			return fmt.Errorf("the %s must be more than 0 and at most %v, not %v", name, forward.DurationMax, duration)
 		}
 	}
 	return nil

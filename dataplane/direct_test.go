@@ -212,13 +212,6 @@ func testDirectUpload(t *testing.T, proxy *Proxy, size int) {
 	}
 }
 
-func TestDirectCurl(t *testing.T) {
-	client := directClient{choice: []byte(api.DirectYes), agent: []byte("curl/7.88.1")}
-	if client.awaitsUpload(true, true) || !client.awaitsUpload(true, false) {
-		t.Error("curl can follow a redirected upload over HTTP/1.1, and not over HTTP/2")
-	}
-}
-
 // testDirectPage sends requests as a page's script does, in HTTP/2.
 func testDirectPage(t *testing.T, client *http.Client, proxy *Proxy) {
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }

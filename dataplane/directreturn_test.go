@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/dataplane/internal/accesslog"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/internal/linktoken"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -27,7 +28,7 @@ func TestDirectReturn(t *testing.T) {
 	t.Cleanup(node.Close)
 	view := directRing(t, node.Listener.Addr().String(), unchanged)
 	path, logged := logToFile(t, accesslog.JSON)
-	proxy, _ := start(t, view, logged, func(c *Config) { c.Trail = newForwardingConfig() })
+	proxy, _ := start(t, view, logged, func(c *Config) { c.Trail = forward.NewForwardingConfig() })
 	const base, page = "http://shop.example", "Host: shop.example\r\nOrigin: null\r\n" + goAgent
 	link := func(target, address string, made time.Time) string {
 		first := linktoken.Request{Method: "POST", Target: "/kv/up", Base: base, Header: http.Header{

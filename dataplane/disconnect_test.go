@@ -158,7 +158,7 @@ func TestClientDisconnectsDuringRetry(t *testing.T) {
 	_, _ = io.WriteString(conn, getA)
 	node.next(t)
 	_ = conn.Close()
-	wait.For(t, "the end of the request", func() bool { return proxy.first.metrics.inFlight.Load() == 0 })
+	wait.For(t, "the end of the request", func() bool { return valueOf(proxy, "requests_in_flight") == 0 })
 	fake.publish(ringOf(t, 2, 2, ring.Node{ID: "n2", Address: other.address(), Status: ring.StatusUp}))
 	other.none(t)
 }

@@ -200,17 +200,16 @@ func TestServicesAreNamed(t *testing.T) {
 	}
 }
 
-// BenchmarkDispatch measures only the choice of the service. BenchmarkRequest has whole requests.
+// BenchmarkDispatch compares a request to the only service with one to the last of 50, which all have routes and listed hosts.
 func BenchmarkDispatch(b *testing.B) {
 	for _, services := range []int{1, 50} {
 		b.Run(fmt.Sprint(services, " services"), func(b *testing.B) {
-			proxy := startWith(b, manyServices(b, services-1))
-			host, target := []byte("example.com"), []byte("/some/path")
+			get := hotPathCases()[0]
+			get.added = services - 1
+			path := get.open(b)
 			b.ReportAllocs()
 			for b.Loop() {
-				if to := proxy.dispatcher.choose(host, target); !to.isChosen {
-					b.Fatal(to.refusal)
-				}
+				path.send()
 			}
 		})
 	}

@@ -13,11 +13,12 @@
 // A proxy finds the service and the sharding key of each request, and forwards the request to the node that holds the key's slot. Each
 // service has its own ring, hosts, connections, circuit breakers and metrics. A request whose service the proxy cannot know gets 503.
 //
-// The package composes its subpackages and owns the path of a request: admit it, route it, send it with retries, and relay the
-// response. It never decides which node owns a slot: the failures that it sees only decide how soon a request fails. Only
-// in a cluster of caches, where any node can serve any key, does it choose among the nodes.
-// Its invariant: a request is sent only to addresses in the ring, or for a host of the control API to the members. It is sent
-// again only if it may run twice, or if no node has run it.
+// The package follows the control plane, and composes its subpackages. These import each other in one direction:
+//
+//   - forward is the way of a request, from the choice of its service to its response.
+//   - nodehealth and cachewatch find out which nodes fail.
+//   - nodeconns has the connections to nodes, nodestats counts their requests, and placement says whether a slot has moved.
+//   - ports opens the listeners, and inbound reads the requests of clients.
 //
 // After connecting to a node has failed for 3 s, a circuit breaker fails the node's requests at once, and tries one at a time.
 //

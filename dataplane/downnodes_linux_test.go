@@ -47,7 +47,7 @@ func TestDownNodeConnecting(t *testing.T) {
 			proxy, control := start(t, ringOf(t, 1, 1, up("n1", n1)), longDeadline)
 			conn := dial(t, proxy)
 			send(t, conn, "PUT /kv/a HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\nConnection: close\r\n\r\nhi")
-			wait.For(t, "the request to reach its node", func() bool { return proxy.first.metrics.nodes.Of("n1").InFlight.Load() == 1 })
+			wait.For(t, "the request to reach its node", func() bool { return proxy.first.nodes.Of("n1").InFlight.Load() == 1 })
 			began := time.Now()
 			control.publish(ringAfterFailure(t, n1, n2, 1))
 			if got, _ := listen(t, conn); !strings.HasPrefix(got, "HTTP/1.1 200 ") {

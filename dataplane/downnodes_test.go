@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/dataplane/internal/nodehealth"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -269,7 +270,7 @@ func TestDownNodeTunnel(t *testing.T) {
 	t.Parallel()
 	n1, pause, _ := startPausable(t, startEcho(t).address())
 	n2 := startEcho(t).address()
-	proxy, control := start(t, ringOf(t, 1, 1, up("n1", n1)), func(c *Config) { c.OnMove = OnMoveHold })
+	proxy, control := start(t, ringOf(t, 1, 1, up("n1", n1)), func(c *Config) { c.OnMove = forward.OnMoveHold })
 	conn := openTunnel(t, proxy, "a")
 	send(t, conn, hello)
 	expect(t, conn, hello)

@@ -40,7 +40,7 @@ func (p *Proxy) close(ctx context.Context) error {
 	p.control.Close()
 	p.closeResolver()
 	p.closeTracer(ctx)
-	p.shared.pipes.Close()
+	p.dispatcher.Pipes().Close()
 	p.poller.Close()
 	err = errors.Join(err, closeLog(ctx, p.access.current.Swap(nil)))
 	if err != nil {
@@ -89,8 +89,7 @@ func (p *Proxy) endBeforeDeadline(ctx context.Context) (stop func()) {
 	left := time.Until(deadline)
 	timer := time.AfterFunc(max(left-closeLeadTime, left/2), func() {
 		for _, s := range p.services.all() {
-			s.endAllCalls()
-			s.tunnels.closeAll()
+			s.handler.EndLongRunning()
 		}
 	})
 	return func() { timer.Stop() }
@@ -98,3 +97,12 @@ func (p *Proxy) endBeforeDeadline(ctx context.Context) (stop func()) {
 
 // abort ends all requests and tunnels in flight.
 func (p *Proxy) abort() { p.services.abort() }
+
+func (p *Proxy) closeTracer(ctx context.Context) {
+	if p.tracer == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
+	defer cancel()
+	p.tracer.Close(ctx)
+}

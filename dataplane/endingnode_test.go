@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -22,10 +23,10 @@ func TestEndingNode(t *testing.T) {
 			t.Parallel()
 			wait.For(t, "a node whose port closes within endingDelay", func() bool {
 				response, body, asked, took := askEndingNode(t, method+" /kv/a HTTP/1.1\r\nHost: h\r\n"+fields+"\r\n")
-				if took < endingDelay && (response.StatusCode != want || asked != 1) {
+				if took < forward.EndingDelay && (response.StatusCode != want || asked != 1) {
 					t.Errorf("got %v %q after %d requests", response.Status, body, asked)
 				}
-				return took < endingDelay
+				return took < forward.EndingDelay
 			})
 		})
 	}
@@ -61,7 +62,7 @@ func askEndingNode(t *testing.T, request string) (response *http.Response, body 
 	case <-time.After(wait.Limit):
 		t.Fatal("the node received no request")
 	}
-	time.Sleep(2 * endingDelay)
+	time.Sleep(2 * forward.EndingDelay)
 	fake.publish(ringOf(t, 2, 2, up("n2", other.address())))
 	response, body = readResponse(t, bufio.NewReader(conn))
 	return response, body, requests.Load(), took

@@ -49,7 +49,7 @@ func TestPagesForRefusalsOfNodes(t *testing.T) {
 			h, body := response.Header, string(content)
 			got := strings.Join([]string{h.Get("Content-Type"), h.Get("Vary"), h.Get("Cache-Control"), h.Get("Refresh")}, "|")
 			isRight := strings.Contains(body, "node n1")
-			if strings.HasPrefix(want, pageType) {
+			if strings.HasPrefix(want, typeHTML) {
 				isRight = !isRight && strings.Contains(body, "&lt;b&gt;&amp;") && strings.Contains(body, h.Get("X-Request-Id")) && !strings.Contains(body, "stead")
 			}
 			if err != nil || got != want || !isRight && method != "HEAD" || response.StatusCode != 503 ||
@@ -57,11 +57,11 @@ func TestPagesForRefusalsOfNodes(t *testing.T) {
 				t.Fatalf("mux %s, %s ?%s: %v, want %s: %+v\n%s", mux, method, query, err, want, response, body)
 			}
 		}
-		f("GET", "", "text/html", pageType+"|Accept|no-store|30")
-		f("HEAD", "", "text/html", pageType+"|Accept|no-store|30")
-		f("POST", "", "image/png\r\nAccept: text/html", pageType+"|Accept|no-store|")
-		f("GET", "stalls", "text/html", pageType+"|Accept|no-store|30")
-		f("GET", "", "text/html\r\nConnection: Upgrade\r\nUpgrade: websocket", pageType+"|Accept|no-store|30")
+		f("GET", "", "text/html", typeHTML+"|Accept|no-store|30")
+		f("HEAD", "", "text/html", typeHTML+"|Accept|no-store|30")
+		f("POST", "", "image/png\r\nAccept: text/html", typeHTML+"|Accept|no-store|")
+		f("GET", "stalls", "text/html", typeHTML+"|Accept|no-store|30")
+		f("GET", "", "text/html\r\nConnection: Upgrade\r\nUpgrade: websocket", typeHTML+"|Accept|no-store|30")
 		f("GET", "", "*/*", api.ProblemType+"|Accept||")
 		f("GET", "own", "text/html", api.ProblemType+"|||")
 	}
@@ -104,3 +104,5 @@ func TestOwnPagesAreReloaded(t *testing.T) {
 		t.Errorf("a proxy with an empty page: %v", err)
 	}
 }
+
+const typeHTML = "text/html; charset=utf-8"

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/dataplane/internal/nodehealth"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/tests/cluster"
@@ -50,7 +51,7 @@ func TestFailsFast(t *testing.T) {
 	var asking sync.WaitGroup
 	for i := range 4 {
 		asking.Go(func() {
-			time.Sleep(time.Duration(i) * dialTimeout / 10) // the later ones are in flight when the breaker opens
+			time.Sleep(time.Duration(i) * forward.DialTimeout / 10) // the later ones are in flight when the breaker opens
 			refused(t, proxy, getA, 503, "owner_down")
 		})
 	}
@@ -61,11 +62,12 @@ func TestFailsFast(t *testing.T) {
 	for range requests {
 		refused(t, proxy, getA, 503, "owner_down")
 	}
-	if took := time.Since(began); took > requests*dialTimeout/2 {
+	if took := time.Since(began); took > requests*forward.DialTimeout/2 {
 		t.Errorf("%d requests were refused in %v", requests, took)
 	}
 	dials := proxy.first.transports.H1.Stats.ConnectFailures.Load()
-	if most := 4*dialsOf(dialTimeout) + uint64(time.Since(began)/nodehealth.ProbeInterval) + 1; dials > most || proxy.first.metrics.breakerOpen.Load() == 0 {
+	most := 4*dialsOf(forward.DialTimeout) + uint64(time.Since(began)/nodehealth.ProbeInterval) + 1
+	if dials > most || valueOf(proxy, "upstream_given_up_requests_total") == 0 {
 		t.Errorf("%d dials, %d at most", dials, most)
 	}
 
@@ -87,7 +89,7 @@ func TestFailsFast(t *testing.T) {
 
 // dialsOf returns how often one request tries to connect to a node.
 func dialsOf(timeout time.Duration) (dials uint64) {
-	for delay := dialDelayMin; timeout > 0; delay = min(2*delay, dialDelayMax) {
+	for delay := forward.DialDelayMin; timeout > 0; delay = min(2*delay, forward.DialDelayMax) {
 		timeout -= delay
 		dials++
 	}
@@ -99,7 +101,8 @@ func openBreaker(t *testing.T, proxy *Proxy, node ring.Node, lastFailure time.Ti
 	t.Helper()
 	to := upstream.Target{Node: node.ID, Address: node.Address}
 	for i := range nodehealth.BreakerFailuresMin {
-		proxy.first.health.Breakers.RecordFailure(to, false, lastFailure.Add(-nodehealth.BreakerTimeout+nodehealth.BreakerTimeout*time.Duration(i)/(nodehealth.BreakerFailuresMin-1)))
+		after := nodehealth.BreakerTimeout * time.Duration(i) / (nodehealth.BreakerFailuresMin - 1)
+		proxy.first.health.Breakers.RecordFailure(to, false, lastFailure.Add(after-nodehealth.BreakerTimeout))
 	}
 	if len(proxy.first.health.Breakers.OpenNodes()) == 0 {
 		t.Fatal("the breaker is not open")

@@ -102,7 +102,7 @@ func (f *floatingAddresses) start(p *Proxy) {
 		ID: f.config.ID, Admin: p.ports.AdminAdvertised(), Addresses: f.config.FloatingAddresses, Interface: f.device,
 		Members: client.SavedMembers(f.config.DataDir, f.config.Control), Connect: f.connect, Ask: f.ask, Logger: p.logger,
 		Ready: func() bool {
-			return p.dispatcher.lack() == nil && !p.leaving.Load() && !p.first.links.YieldsFloating()
+			return p.dispatcher.Lack() == nil && !p.leaving.Load() && !p.first.links.YieldsFloating()
 		},
 		Moved: func(address netip.Addr, held bool) {
 			if held {

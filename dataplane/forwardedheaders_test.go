@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/internal/http/forwarded"
 )
 
@@ -48,8 +49,10 @@ func forwardedHeaders(t *testing.T, fields string, edit ...func(*Config)) (node,
 func TestForwardedHeaders(t *testing.T) {
 	const own = "X-Forwarded-For: 127.0.0.1\r\nX-Forwarded-Proto: http\r\nX-Forwarded-Host: h:80\r\n"
 	const id, via, viaBack = "X-Request-Id: ID\r\n", "Via: 1.1 stead-MARK\r\n", "Via: 1.1 stead\r\n"
-	off := func(c *Config) { c.Trail = ForwardingConfig{TrustedProxies: c.Trail.TrustedProxies} }
-	forwarded := func(c *Config) { c.Trail = ForwardingConfig{Forwarded: true, TrustedProxies: c.Trail.TrustedProxies} }
+	off := func(c *Config) { c.Trail = forward.ForwardingConfig{TrustedProxies: c.Trail.TrustedProxies} }
+	forwarded := func(c *Config) {
+		c.Trail = forward.ForwardingConfig{Forwarded: true, TrustedProxies: c.Trail.TrustedProxies}
+	}
 	f := func(name, fields, want string, edit ...func(*Config)) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -102,7 +105,7 @@ func TestForwardedHeaders(t *testing.T) {
 	f("invalid values", "X-Forwarded-For: 1.1.1.1, <script>, 2.2.2.2\r\nX-Forwarded-Proto: \"https\"\r\nX-Forwarded-Host: a\r\nX-Forwarded-Host: b\r\nX-Request-Id: two words\r\n",
 		"X-Forwarded-For: 2.2.2.2, 127.0.0.1\r\nX-Forwarded-Proto: http\r\nX-Forwarded-Host: h:80\r\n"+via+id, loopback)
 	f("two ids", "X-Request-Id: a\r\nX-Request-Id: b\r\n", own+via+id, loopback)
-	f("a long id", "X-Request-Id: "+strings.Repeat("a", requestIDMax+1)+"\r\n", own+via+id, loopback)
+	f("a long id", "X-Request-Id: "+strings.Repeat("a", forward.RequestIDMax+1)+"\r\n", own+via+id, loopback)
 	f("listed in Connection", "Connection: x-forwarded-for, x-request-id, via\r\nX-Forwarded-For: 1.1.1.1\r\nX-Request-Id: a\r\nVia: 1.1 x\r\n", own+via+id, loopback)
 	// RFC 7239.
 	const element = "for=127.0.0.1;host=\"h:80\";proto=http\r\n"

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -46,7 +47,7 @@ func FuzzNode(f *testing.F) {
 		return err == nil && framed
 	}
 	node := plainPipeline(f, script, func(c *Config) {
-		c.Deadline, c.StreamTimeout, c.Trail = wait.Limit/2, wait.Limit/2, ForwardingConfig{}
+		c.Deadline, c.StreamTimeout, c.Trail = wait.Limit/2, wait.Limit/2, forward.ForwardingConfig{}
 	})
 	f.Fuzz(func(t *testing.T, data []byte, requestIndex byte) {
 		if len(data) > parseMax/2 {

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -61,7 +62,7 @@ func expectCallEnd(t *testing.T, stream grpc.ClientStream, messages int, code co
 
 // respondToCall begins the response to a call, with bytes of its messages.
 func respondToCall(w http.ResponseWriter, data string) {
-	w.Header().Set("Content-Type", typeGRPC)
+	w.Header().Set("Content-Type", "application/grpc")
 	_, _ = io.WriteString(w, data)
 	_ = http.NewResponseController(w).Flush()
 }
@@ -120,7 +121,7 @@ func TestCallBreaks(t *testing.T) {
 			server.CloseClientConnections()
 		}
 		expectCallEnd(t, stream, 0, code, text)
-		if reserved := proxy.first.handler.streamBudget.Reserved(); reserved != 0 {
+		if reserved := proxy.dispatcher.StreamBudget().Reserved(); reserved != 0 {
 			t.Errorf("%d bytes stay reserved", reserved)
 		}
 	}
@@ -201,7 +202,7 @@ func TestSilentCallMoves(t *testing.T) {
 	t.Parallel()
 	address, called, finish := startCalledNode(t)
 	var streams []grpc.ClientStream
-	for _, policy := range []TunnelMovePolicy{OnMoveHold, OnMoveClose} {
+	for _, policy := range []forward.TunnelMovePolicy{forward.OnMoveHold, forward.OnMoveClose} {
 		proxy, control := start(t, ringOf(t, 1, 1, up("n1", address)), func(c *Config) { c.OnMove, c.Deadline = policy, expiring })
 		stream := beginCall(t, proxy, "Silent", []string{"a"})
 		_ = stream.CloseSend()
@@ -212,25 +213,6 @@ func TestSilentCallMoves(t *testing.T) {
 	expectCallEnd(t, streams[1], 0, codes.Unavailable, "has moved")
 	close(finish)
 	expectCallEnd(t, streams[0], 1, codes.OK, "")
-}
-
-func TestMovingCall(t *testing.T) {
-	// Each step is a search, unaryGap after the last one: . the slot has not moved, m it has, s and the call behaves like a stream.
-	f := func(steps string, wantOver bool) {
-		t.Helper()
-		var m movingCall
-		for i, step := range steps {
-			isOver := m.isOver(step != '.', step == 's', time.Unix(1, 0).Add(time.Duration(i)*unaryGap), 5*unaryGap)
-			if isOver != (wantOver && i == len(steps)-1) {
-				t.Errorf("%s: step %d returns %v", steps, i, isOver)
-			}
-		}
-	}
-	f("........", false)
-	f(".ss", true)
-	f("msmsm", false)
-	f("mmmmmm", true)
-	f("mmmms.smmmm", false)
 }
 
 // TestCallsOfStoppingProxy checks that streams get a status before the proxy closes their connections.

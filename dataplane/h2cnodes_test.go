@@ -33,7 +33,7 @@ func TestH2CSlowClients(t *testing.T) {
 	for id := uint32(1); id < 2*slow; id += 2 {
 		c.ask(id, head("/kv/long")...)
 	}
-	wait.For(t, "all slow requests to begin", func() bool { return proxy.first.metrics.inFlight.Load() == slow })
+	wait.For(t, "all slow requests to begin", func() bool { return valueOf(proxy, "requests_in_flight") == slow })
 	client := cert.client(t)
 	for range 20 { // until the windows of the slow responses are full
 		if response, _ := do(t, client, request(t, proxy, "GET", "/kv/a", nil)); response.StatusCode != 200 {
@@ -140,7 +140,7 @@ func TestH2CEarlyResponse(t *testing.T) {
 			}
 		})
 	}
-	wait.For(t, "all requests to begin", func() bool { return proxy.first.metrics.inFlight.Load() == requests })
+	wait.For(t, "all requests to begin", func() bool { return valueOf(proxy, "requests_in_flight") == requests })
 	time.Sleep(quiet) // until the connection's buffers are full
 	respond()
 	clients.Wait()

@@ -19,6 +19,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -195,7 +196,7 @@ func startWith(t testing.TB, fake control, edit ...func(*Config)) *Proxy {
 	t.Helper()
 	config := NewConfig()
 	config.ID, config.Listen, config.AdminListen = "p1", "127.0.0.1:0", "127.0.0.1:0"
-	config.Trail = ForwardingConfig{}
+	config.Trail = forward.ForwardingConfig{}
 	config.StreamTimeout = never // the default would end what a test waits for
 	config.Mux = MuxOff          // most nodes in these tests are a rawNode
 	for _, change := range edit {
@@ -390,4 +391,15 @@ func (c *fakeControl) DomainUpdate(context.Context, api.ProxyID, api.Version) (u
 		update.Cluster = view.Table.Cluster
 	}
 	return update, nil
+}
+
+// valueOf returns the first service's counter or gauge stead_proxy_NAME, or -1.
+func valueOf(proxy *Proxy, name string) int {
+	families, _ := proxy.first.handler.Gatherer().Gather()
+	for _, family := range families {
+		if family.GetName() == "stead_proxy_"+name {
+			return int(family.Metric[0].GetCounter().GetValue() + family.Metric[0].GetGauge().GetValue())
+		}
+	}
+	return -1
 }

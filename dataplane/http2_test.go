@@ -17,6 +17,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/stead-io/stead/dataplane/internal/accesslog"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -114,7 +115,7 @@ func TestHTTP2ToHTTP1(t *testing.T) {
 func TestHTTP2Forwarding(t *testing.T) {
 	log := t.TempDir() + "/log"
 	proxy, node, client := startHTTP2(t, resp(okResponse), func(c *Config) {
-		c.Trail = newForwardingConfig()
+		c.Trail = forward.NewForwardingConfig()
 		c.AccessLog = accesslog.Config{Format: accesslog.Combined, File: log, Sample: 1}
 	})
 	response, _ := do(t, client, request(t, proxy, "GET", "/kv/a", nil))
@@ -295,7 +296,7 @@ func TestHTTP2Slow(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer unknownLength.Body.Close()
-	wait.For(t, "the end of the response that the client does not read", func() bool { return endless.first.metrics.inFlight.Load() == 0 })
+	wait.For(t, "the end of the response that the client does not read", func() bool { return valueOf(endless, "requests_in_flight") == 0 })
 }
 
 // TestHTTP2Drain checks that a proxy that stops sends GOAWAY and still responds to requests in flight.

@@ -208,7 +208,7 @@ func TestHTTP2RequestsLimit(t *testing.T) {
 	for range 2 {
 		c.await(func(f http2.Frame) bool { _, is := f.(*http2.MetaHeadersFrame); return is })
 	}
-	wait.For(t, "the end of the requests", func() bool { return proxy.first.metrics.inFlight.Load() == 0 })
+	wait.For(t, "the end of the requests", func() bool { return valueOf(proxy, "requests_in_flight") == 0 })
 	c.ask(7, head...)
 	if got := c.response(7); got != "200" {
 		t.Errorf("the next request gets %s", got)
@@ -290,5 +290,5 @@ func TestHTTP2RapidReset(t *testing.T) {
 	if away := c.await(func(f http2.Frame) bool { _, is := f.(*http2.GoAwayFrame); return is }).(*http2.GoAwayFrame); away.ErrCode != http2.ErrCodeEnhanceYourCalm {
 		t.Errorf("the GOAWAY has the code %v", away.ErrCode)
 	}
-	wait.For(t, "the end of the client's requests", func() bool { return proxy.first.metrics.inFlight.Load() == 0 })
+	wait.For(t, "the end of the client's requests", func() bool { return valueOf(proxy, "requests_in_flight") == 0 })
 }

@@ -121,10 +121,10 @@ func TestHTTP2RequestsOutliveTheirConnection(t *testing.T) {
 	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", refuses)), cert.security(t))
 	c := newFramed(t, cert, proxy)
 	c.ask(1, head("/kv/a")...)
-	wait.For(t, "the request to begin", func() bool { return proxy.first.metrics.inFlight.Load() == 1 })
+	wait.For(t, "the request to begin", func() bool { return valueOf(proxy, "requests_in_flight") == 1 })
 	_ = c.conn.Close()
 	wait.For(t, "the end of the connection", func() bool { return proxy.server.Clients() == 0 })
-	if proxy.first.metrics.inFlight.Load() > 0 {
+	if valueOf(proxy, "requests_in_flight") > 0 {
 		t.Error("the connection does not count, but its request has not ended")
 	}
 }
@@ -144,7 +144,7 @@ func TestHTTP2DrainDuringResponse(t *testing.T) {
 	}
 	c.ask(1, head("/kv/a")...)
 	node.next(t)
-	wait.For(t, "the end of the request", func() bool { return proxy.first.metrics.inFlight.Load() == 0 })
+	wait.For(t, "the end of the request", func() bool { return valueOf(proxy, "requests_in_flight") == 0 })
 	closed := make(chan error, 1)
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)

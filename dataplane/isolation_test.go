@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/nodehealth"
+	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -67,11 +69,15 @@ func TestMoveInOneService(t *testing.T) {
 		return response.Body
 	}
 	ofMain, ofShop := listen("a.test"), listen("shop.test")
+	waiters := 0
+	proxy.first.handler.EachWaiter(func(nodehealth.Waiter) { waiters++ })
+	if waiters != 1 {
+		t.Errorf("the search for silent nodes would judge %d requests", waiters)
+	}
 	cluster.setRing(t, nil, up("n2", "127.0.0.1:1"))
 	if _, err := io.ReadAll(ofMain); err != nil {
 		t.Fatal(err)
 	}
-	proxy.first.endMovedStreams(proxy.first.routes.Ring()) // a whole search has ended
 	select {
 	case events <- "news":
 	case <-time.After(wait.Limit):
@@ -116,9 +122,10 @@ func TestSharesOfBuffers(t *testing.T) {
 	proxy := startWith(t, cluster)
 	f := func(fifths int64) {
 		t.Helper()
-		h := proxy.first.handler
-		if bodies, streams := h.bodyShare.Left(), h.streamShare.Left(); bodies != bodiesHeldDefault*fifths/5 || streams != streamsHeldMax*fifths/5 {
-			t.Errorf("a service may take %d and %d bytes, want %d fifths", bodies, streams, fifths)
+		for _, whole := range []*upstream.Budget{proxy.dispatcher.BodyBudget(), proxy.dispatcher.StreamBudget()} {
+			if got := whole.Share().Left(); got != whole.Left()*fifths/5 {
+				t.Errorf("a service may take %d of %d bytes, want %d fifths", got, whole.Left(), fifths)
+			}
 		}
 	}
 	f(4)

@@ -2,6 +2,7 @@ package dataplane
 
 import (
 	"cmp"
+	"crypto/tls"
 	"net"
 
 	"github.com/stead-io/stead/api/transport"
@@ -30,7 +31,8 @@ func (p *Proxy) listen() (*ports.Ports, error) {
 
 // certificates returns those of the listed hosts, and for all other names the configured one.
 func (p *Proxy) certificates() *transport.Certificate {
-	return transport.CertificatesByName(p.dispatcher.certificateOf, p.settings.initial.SecurityClients.Certificate)
+	listed := func(name string) (*tls.Certificate, error) { return p.dispatcher.CertificateOf(name) } // the ports open before the dispatcher
+	return transport.CertificatesByName(listed, p.settings.initial.SecurityClients.Certificate)
 }
 
 // certifiedNames returns the names in the certificate that a client gets for a name.

@@ -212,35 +212,3 @@ func TestQuietGRPC(t *testing.T) {
 		}
 	}
 }
-
-func TestParseCallLimit(t *testing.T) {
-	t.Parallel()
-	for text, want := range map[string]time.Duration{
-		"2S": 2 * time.Second, "1H": time.Hour, "3M": 3 * time.Minute, "250m": 250 * time.Millisecond, "7u": 7 * time.Microsecond, "9n": 9,
-		"0S": 1, "99999999H": durationMax, "": 0, "S": 0, "5": 0, "5s": 0, "-1S": 0, "123456789S": 0,
-	} {
-		if got := parseCallLimit([]byte(text)); got != want {
-			t.Errorf("%q means %v, want %v", text, got, want)
-		}
-	}
-}
-
-func TestMatchesPath(t *testing.T) {
-	t.Parallel()
-	f := func(listed, target string, want bool) {
-		t.Helper()
-		if got := matchesPath([]string{listed}, []byte(target)); got != want {
-			t.Errorf("%q includes %q: %v", listed, target, got)
-		}
-	}
-	f("/poll", "/poll", true)
-	f("/poll", "/poll?x=/y", true)
-	f("/poll", "/poll/a/b", true)
-	f("/poll/", "/poll", true)
-	f("/poll", "/polls", false)
-	f("/poll", "/", false)
-	f("/", "/x", true)
-	f("/a/*/c", "/a/b/c", true)
-	f("/a/*/c", "/a/b", false)
-	f("/a/*/c", "*", false)
-}

@@ -99,8 +99,9 @@ func TestMuxMisdirected(t *testing.T) {
 			t.Fatalf("%s %q", response.Status, body)
 		}
 	}
-	if count.Load() != 20 || proxy.first.metrics.misdirected.Load() != 20 || proxy.first.transports.Mux.Stats.Requests.Load() == 0 {
-		t.Errorf("the first node received %d requests, %d were misdirected, %d sent over stead-mux", count.Load(), proxy.first.metrics.misdirected.Load(), proxy.first.transports.Mux.Stats.Requests.Load())
+	if count.Load() != 20 || valueOf(proxy, "upstream_moved_total") != 20 || proxy.first.transports.Mux.Stats.Requests.Load() == 0 {
+		t.Errorf("the first node received %d requests, %d were misdirected, %d sent over stead-mux",
+			count.Load(), valueOf(proxy, "upstream_moved_total"), proxy.first.transports.Mux.Stats.Requests.Load())
 	}
 }
 
@@ -165,7 +166,7 @@ func TestMuxNodeMetrics(t *testing.T) {
 	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", address)), auto)
 	awaitMux(t, proxy)
 	ask(t, proxy, getA)
-	counts, muxed, plain := proxy.first.metrics.nodes.Of("n1"), &proxy.first.transports.Mux.Stats, &proxy.first.transports.H1.Stats
+	counts, muxed, plain := proxy.first.nodes.Of("n1"), &proxy.first.transports.Mux.Stats, &proxy.first.transports.H1.Stats
 	if got, want := counts.Transport.Connects.Load(), muxed.Connects.Load()+plain.Connects.Load(); got != want || muxed.Connects.Load() != 1 {
 		t.Errorf("%d connections count for the node, of %d", got, want)
 	}

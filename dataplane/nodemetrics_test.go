@@ -43,7 +43,7 @@ func TestNodeMetrics(t *testing.T) {
 	f(`requests_in_flight{node="n2"} 1`, `requests_in_flight{node="n1"} 0`)
 	close(leave)
 	listen(t, conn)
-	wait.For(t, "the end of all requests", func() bool { return proxy.first.metrics.inFlight.Load() == 0 })
+	wait.For(t, "the end of all requests", func() bool { return valueOf(proxy, "requests_in_flight") == 0 })
 	f(`requests_total{code="4xx",node="n1"} 1`, `moved_total{node="n1"} 1`, `retries_total{node="n1"} 1`, `connects_total{node="n1"} 1`,
 		`requests_total{code="2xx",node="n2"} 3`, `connects_total{node="n2"} 1`, `reuses_total{node="n2"} 2`, `requests_in_flight{node="n2"} 0`,
 		`request_duration_seconds_count{node="n2"} 3`, `request_duration_seconds_bucket{node="n2",le="10"} 3`, `request_duration_seconds_bucket{node="n2",le="+Inf"} 3`,

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/net/http2"
 
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -16,7 +17,7 @@ import (
 func TestHTTP2WithoutTLS(t *testing.T) {
 	t.Parallel()
 	node := startNode(t, resp(okResponse))
-	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())), func(c *Config) { c.Trail = newForwardingConfig() })
+	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())), func(c *Config) { c.Trail = forward.NewForwardingConfig() })
 	transport := &http.Transport{Protocols: new(http.Protocols)}
 	transport.Protocols.SetUnencryptedHTTP2(true)
 	defer transport.CloseIdleConnections()

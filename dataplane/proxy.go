@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/dataplane/internal/accesslog"
 	"github.com/stead-io/stead/dataplane/internal/admin"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/dataplane/internal/inbound"
 	"github.com/stead-io/stead/dataplane/internal/ports"
 	"github.com/stead-io/stead/dataplane/internal/tracing"
@@ -20,7 +21,6 @@ import (
 	"github.com/stead-io/stead/internal/http/pageguard"
 	"github.com/stead-io/stead/internal/http/poller"
 	"github.com/stead-io/stead/internal/random"
-	"github.com/stead-io/stead/internal/routing"
 )
 
 // Proxy is a running proxy. It starts and stops its parts.
@@ -64,8 +64,7 @@ type Proxy struct {
 	admin    *admin.Server
 	floating *floatingAddresses // nil: there are none
 
-	shared        *shared
-	dispatcher    dispatcher
+	dispatcher    *forward.Dispatcher
 	services      services
 	first         *service // of services
 	closeResolver func()   // stops looking up the nodes' names
@@ -162,10 +161,14 @@ func (p *Proxy) start() (err error) {
 // openServices gets the rings, and checks that the proxy can serve by them.
 func (p *Proxy) openServices() (err error) {
 	config := &p.settings.initial
-	p.shared, p.beats = newShared(p), newBeats(p)
-	p.dispatcher.shared = p.shared
+	p.beats = newBeats(p)
+	p.dispatcher = forward.NewDispatcher(forward.Config{
+		Trail: config.Trail, StickyCookie: config.StickyCookie, OnMove: config.OnMove, TunnelIdle: config.TunnelIdle, BodiesHeld: config.BodiesHeld,
+		HTTPSAddress: p.HTTPSAddr(), IsEncrypted: config.Security.TLS != nil, Seal: p.seal, AccessLog: &p.access.current, Tracer: p.tracer, Ready: p.Ready,
+	}, config.limits())
 	p.services = services{
-		shared: p.shared, control: p.control, logger: p.logger, disk: serviceDisk{dir: config.DataDir}, hasNews: p.beats.hurry, stale: make(chan struct{}, 1),
+		shared:  &shared{settings: &p.settings, poller: p.poller, seal: p.seal, dispatcher: p.dispatcher},
+		control: p.control, logger: p.logger, disk: serviceDisk{dir: config.DataDir}, hasNews: p.beats.hurry, stale: make(chan struct{}, 1),
 	}
 	if err := p.services.open(p.fail); err != nil {
 		return err
@@ -201,7 +204,7 @@ func (p *Proxy) serve() {
 // Ready returns why no clients should be sent to this proxy now, or nil. The admin port's /readyz responds with the same. One
 // service that it can serve is enough.
 func (p *Proxy) Ready() *api.Problem {
-	lack := p.dispatcher.lack()
+	lack := p.dispatcher.Lack()
 	switch cutOff := p.first.links.CutOff(); {
 	case p.leaving.Load():
 		return api.NewProblem(api.CodeDraining, "this proxy is leaving")
@@ -218,22 +221,10 @@ func (p *Proxy) Ready() *api.Problem {
 func (p *Proxy) adminConfig() admin.Config {
 	config := &p.settings.initial
 	return admin.Config{
-		Ring: p.ringOf, Ready: p.Ready, Settings: func() any { return p.settings.status.show() }, Metrics: p.metrics.handler(),
+		Ring: p.dispatcher.RingOf, Ready: p.Ready, Settings: func() any { return p.settings.status.show() }, Metrics: p.metrics.handler(),
 		Consent: p.floating.consent, Pages: pageguard.At(config.AdminListen, config.Advertise), Logger: p.logger,
 		RequestTimeout: config.HeadTimeout, ResponseTimeout: config.StreamTimeout, IdleTimeout: config.IdleTimeout,
 	}
-}
-
-// ringOf returns the ring of a service for the admin port. An empty name means the first service.
-func (p *Proxy) ringOf(name string) (*routing.Ring, *api.Problem) {
-	target := p.dispatcher.find(name)
-	if target == nil {
-		return nil, api.NewProblem(api.CodeServiceUnknown, "this proxy knows no service %s", api.Truncate(name))
-	}
-	if ring := target.handler.routes.Ring(); ring != nil {
-		return ring, nil
-	}
-	return nil, noRing()
 }
 
 // startTasks starts the beats, and the tasks of the services.

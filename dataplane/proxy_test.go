@@ -84,7 +84,7 @@ func TestAdmin(t *testing.T) {
 	served(t, proxy, getA, "ok")
 	served(t, proxy, getA, "ok")
 	refused(t, proxy, "GET / HTTP/1.1\r\nHost: h\r\n\r\n", 400, "no_key")
-	wait.For(t, "the end of all requests", func() bool { return proxy.first.metrics.inFlight.Load() == 0 })
+	wait.For(t, "the end of all requests", func() bool { return valueOf(proxy, "requests_in_flight") == 0 })
 	f("/metrics", 200,
 		`stead_proxy_requests_total{code="2xx",problem=""} 2`,
 		`stead_proxy_requests_total{code="4xx",problem="no_key"} 1`,

@@ -14,27 +14,27 @@ import (
 
 // proxyMetrics are the metrics that belong to no service.
 type proxyMetrics struct {
-	registry
+	processmetrics.Values
 	services       *services
 	floatingGained atomic.Uint64
 }
 
 func newProxyMetrics(p *Proxy) *proxyMetrics {
-	m := &proxyMetrics{registry: registry{processmetrics.NewRegistry()}, services: &p.services}
+	m := &proxyMetrics{Values: processmetrics.Values{Registry: processmetrics.NewRegistry()}, services: &p.services}
 	m.registerConfig(p)
 	m.registerCertificates(p)
 	m.registerClients(p.server, p.settings.initial.SecurityClients.Encrypted() || p.ports.HTTPS != nil)
-	m.counter("stead_proxy_unnamed_connections_total", "Connections from trusted proxies closed because no PROXY header arrived in time.", &p.ports.MissingHeaders)
-	m.counter("stead_proxy_access_log_dropped_total", "Lines of the access log that were dropped because writing failed or did not keep up.", &p.access.dropped)
-	m.counter("stead_proxy_trace_spans_exported_total", "Spans that the collector accepted.", p.tracer.Exported())
-	m.counter("stead_proxy_trace_spans_dropped_total", "Spans that were dropped because too many waited or the collector did not accept them.", p.tracer.Dropped())
-	m.gauge("stead_proxy_bodies_held_bytes", "Bytes of long request bodies that are buffered for retries.", func() float64 {
-		return float64(p.shared.bodyBudget.Reserved())
+	m.Counter("stead_proxy_unnamed_connections_total", "Connections from trusted proxies closed because no PROXY header arrived in time.", &p.ports.MissingHeaders)
+	m.Counter("stead_proxy_access_log_dropped_total", "Lines of the access log that were dropped because writing failed or did not keep up.", &p.access.dropped)
+	m.Counter("stead_proxy_trace_spans_exported_total", "Spans that the collector accepted.", p.tracer.Exported())
+	m.Counter("stead_proxy_trace_spans_dropped_total", "Spans that were dropped because too many waited or the collector did not accept them.", p.tracer.Dropped())
+	m.Gauge("stead_proxy_bodies_held_bytes", "Bytes of long request bodies that are buffered for retries.", func() float64 {
+		return float64(p.dispatcher.BodyBudget().Reserved())
 	})
-	m.gauge("stead_proxy_streams_held_bytes", "Bytes that are reserved for the windows of uploads in HTTP/2, and for long gRPC messages.", func() float64 {
-		return float64(p.shared.streamBudget.Reserved())
+	m.Gauge("stead_proxy_streams_held_bytes", "Bytes that are reserved for the windows of uploads in HTTP/2, and for long gRPC messages.", func() float64 {
+		return float64(p.dispatcher.StreamBudget().Reserved())
 	})
-	m.counter("stead_proxy_floating_addresses_gained_total", "How often this proxy has got a floating address.", &m.floatingGained)
+	m.Counter("stead_proxy_floating_addresses_gained_total", "How often this proxy has got a floating address.", &m.floatingGained)
 	return m
 }
 
@@ -47,7 +47,7 @@ func (m *proxyMetrics) handler() http.Handler {
 func (m *proxyMetrics) gather() ([]*dto.MetricFamily, error) {
 	all, current := prometheus.Gatherers{m.Registry}, m.services.current.Load()
 	for i, running := range current.all {
-		var own prometheus.Gatherer = running.metrics.Registry
+		own := running.handler.Gatherer()
 		if len(current.all) > 1 {
 			own = processmetrics.WithLabel(own, "service", current.list.Services[i].Name)
 		}
@@ -57,21 +57,21 @@ func (m *proxyMetrics) gather() ([]*dto.MetricFamily, error) {
 }
 
 func (m *proxyMetrics) registerConfig(p *Proxy) {
-	m.gauge("stead_proxy_alarms_refused", "1 if the proxy refuses the requests of clients for alarms.", func() float64 {
-		return boolValue(p.settings.current().RefuseAlarms)
+	m.Flag("stead_proxy_alarms_refused", "1 if the proxy refuses the requests of clients for alarms.", func() bool {
+		return p.settings.current().RefuseAlarms
 	})
-	m.gauge("stead_proxy_config_loaded_timestamp_seconds", "When the current configuration was loaded.", func() float64 {
+	m.Gauge("stead_proxy_config_loaded_timestamp_seconds", "When the current configuration was loaded.", func() float64 {
 		return float64(p.settings.status.show().Loaded.Unix())
 	})
-	m.gauge("stead_proxy_config_reload_refused", "1 while the configuration that was read last is refused and the previous one is active.", func() float64 {
-		return boolValue(p.settings.status.show().Refused != "")
+	m.Flag("stead_proxy_config_reload_refused", "1 while the configuration that was read last is refused and the previous one is active.", func() bool {
+		return p.settings.status.show().Refused != ""
 	})
 }
 
 func (m *proxyMetrics) registerCertificates(p *Proxy) {
 	m.MustRegister(processmetrics.Certificate(p.settings.initial.Security.TLS)...)
 	if certificate := p.settings.initial.SecurityClients.Certificate; certificate != nil {
-		m.gauge("stead_proxy_client_certificate_expires_timestamp_seconds", "When the certificate for clients expires.", func() float64 {
+		m.Gauge("stead_proxy_client_certificate_expires_timestamp_seconds", "When the certificate for clients expires.", func() float64 {
 			return float64(certificate.Expires().Unix())
 		})
 	}
@@ -79,9 +79,9 @@ func (m *proxyMetrics) registerCertificates(p *Proxy) {
 
 // registerClients registers the metrics of the server for clients.
 func (m *proxyMetrics) registerClients(server *inbound.Server, encrypted bool) {
-	m.gauge("stead_proxy_connections", "Open client connections, including idle ones and tunnels.", func() float64 { return float64(server.Clients()) })
-	m.counter("stead_proxy_connections_turned_away_total", "Client connections closed because of the limit --connections.", &server.TurnedAway)
+	m.Gauge("stead_proxy_connections", "Open client connections, including idle ones and tunnels.", func() float64 { return float64(server.Clients()) })
+	m.Counter("stead_proxy_connections_turned_away_total", "Client connections closed because of the limit --connections.", &server.TurnedAway)
 	if encrypted {
-		m.counter("stead_proxy_tls_handshakes_failed_total", "Client connections whose TLS handshake failed.", &server.HandshakesFailed)
+		m.Counter("stead_proxy_tls_handshakes_failed_total", "Client connections whose TLS handshake failed.", &server.HandshakesFailed)
 	}
 }

@@ -203,7 +203,7 @@ func TestPurgeNeedsAgreedEpochs(t *testing.T) {
 		t.Error("a proxy purges that has never reached a leader")
 	}
 	hasLeader.Store(true)
-	wait.For(t, "the leader's word", proxy.first.handler.caches.Tier(proxy.first.routes.Ring().View).IsAgreed)
+	wait.For(t, "the leader's word", proxy.first.caches.Tier(proxy.first.routes.Ring().View).IsAgreed)
 	hasLeader.Store(false)
 	publish(10)
 	wait.For(t, "a purge without a leader", succeeds)

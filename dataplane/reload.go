@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/dataplane/internal/inbound"
 )
 
@@ -104,6 +105,7 @@ func (p *Proxy) Reload(config Config) error {
 	}
 	previous := p.settings.current().Connections
 	p.settings.reloaded.Store(&next)
+	p.dispatcher.Reload(next.limits())
 	if replaceLog != nil {
 		replaceLog()
 	}
@@ -136,8 +138,17 @@ func (p *Proxy) inbound(config *Config) inbound.Config {
 	return inbound.Config{
 		HeadMax: config.HeadMax, BodyMax: config.BodyMax, HeadTimeout: config.HeadTimeout, IdleTimeout: config.IdleTimeout,
 		StreamTimeout: config.StreamTimeout, RateMin: config.RateMin, Connections: config.Connections,
-		ConnectionsPerAddress: config.ConnectionsPerAddress, AllowTrailer: p.dispatcher.allowsTrailer,
-		StreamsMax: config.HTTP2Streams, StreamBudget: p.shared.streamBudget,
-		CertifiedNames: p.certifiedNames, Handler: &p.dispatcher, Logger: p.logger,
+		ConnectionsPerAddress: config.ConnectionsPerAddress, AllowTrailer: p.dispatcher.AllowsTrailer,
+		StreamsMax: config.HTTP2Streams, StreamBudget: p.dispatcher.StreamBudget(),
+		CertifiedNames: p.certifiedNames, Handler: p.dispatcher, Logger: p.logger,
+	}
+}
+
+// limits returns the settings of requests that Reload can change.
+func (c *Config) limits() forward.Limits {
+	return forward.Limits{
+		Deadline: c.Deadline, LongRunningTimeout: c.LongRunningTimeout, StreamTimeout: c.StreamTimeout, HeadTimeout: c.HeadTimeout,
+		BodyMax: c.BodyMax, HeadMax: c.HeadMax, Connections: c.Connections, LongRunningPaths: c.LongRunningPaths, HealthPath: c.HealthPath,
+		RefuseAlarms: c.RefuseAlarms, AllowAlarms: c.AllowAlarms, Pages: c.pages,
 	}
 }

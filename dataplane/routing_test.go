@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -138,7 +139,7 @@ func TestUnreachable(t *testing.T) {
 	first, _ := start(t, ringOf(t, 1, 1, up("n1", dead)))
 	began := time.Now()
 	refused(t, first, "POST /kv/a HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\nhi", 503, "owner_down")
-	if took := time.Since(began); took < dialTimeout/2 {
+	if took := time.Since(began); took < forward.DialTimeout/2 {
 		t.Errorf("refused after %v", took)
 	}
 	proxy, fake := start(t, ringOf(t, 1, 1, up("n1", dead)))

@@ -2,19 +2,23 @@ package dataplane
 
 import (
 	"context"
-	"io"
 	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
+	"github.com/stead-io/stead/dataplane/internal/caches"
 	"github.com/stead-io/stead/dataplane/internal/cachewatch"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/dataplane/internal/hosttable"
 	"github.com/stead-io/stead/dataplane/internal/inbound"
 	"github.com/stead-io/stead/dataplane/internal/nodeconns"
 	"github.com/stead-io/stead/dataplane/internal/nodehealth"
+	"github.com/stead-io/stead/dataplane/internal/nodestats"
 	"github.com/stead-io/stead/dataplane/internal/traffic"
+	"github.com/stead-io/stead/internal/domains"
+	"github.com/stead-io/stead/internal/http/poller"
 	"github.com/stead-io/stead/internal/routing"
 )
 
@@ -29,20 +33,26 @@ type service struct {
 	routes   *routing.Follower
 	hosts    *hosttable.Follower
 
-	handler    *handler
-	tunnels    *tunnels
+	handler    *forward.Handler
 	transports *nodeconns.Transports
 	health     *nodehealth.Failures
 	links      *nodehealth.Links
-	metrics    *metrics
+	nodes      *nodestats.Metrics
 	traffic    *traffic.Reporter
+	caches     caches.Chooser
 
-	server      *inbound.Server // nil before start
 	tasks       sync.WaitGroup
-	stopTasks   context.CancelFunc
+	stopTasks   context.CancelFunc // nil before start
 	stopReports context.CancelFunc // stops only the tasks that a successor takes over
-	aborted     chan struct{}      // closed when requests in flight are aborted
 	abortOnce   sync.Once
+}
+
+// shared is what all services of a proxy use.
+type shared struct {
+	settings   *settings
+	poller     *poller.Poller
+	seal       *domains.Seal // nil without Config.SealKey
+	dispatcher *forward.Dispatcher
 }
 
 // serviceConfig is what differs between the services of a proxy.
@@ -56,8 +66,7 @@ type serviceConfig struct {
 	added api.Service
 	// isRestored says that the saved list has the service.
 	isRestored bool
-	// isNew says that an earlier list of the proxy lacks the service. It had no hosts then, so the proxy can route others' requests
-	// without its table.
+	// isNew is as in forward.Service.
 	isNew bool
 	// hasNews is called when a beat should be sent at once.
 	hasNews func()
@@ -75,13 +84,15 @@ func openService(ctx context.Context, with *shared, config serviceConfig) (*serv
 	}
 	s := &service{
 		settings: with.settings, logger: config.logger, control: config.control, leader: cachewatch.NewLeader(initial.ID, config.control), added: config.added,
-		routes: routes, tunnels: newTunnels(initial.OnMove), transports: openTransports(with, routes), links: nodehealth.NewLinks(),
-		health: nodehealth.NewFailures(routes, config.logger), stopTasks: func() {}, aborted: make(chan struct{}),
+		routes: routes, transports: openTransports(with, routes), health: nodehealth.NewFailures(routes, config.logger), links: nodehealth.NewLinks(),
+		nodes: nodestats.New(routes.Ring),
 	}
 	s.hosts = s.openHosts(ctx, with, config)
-	s.metrics = newMetrics(s)
-	s.traffic = traffic.NewReporter(s.metrics.nodes.Traffic, time.Now())
-	s.handler = newHandler(with, s, config)
+	s.traffic = traffic.NewReporter(s.nodes.Traffic, time.Now())
+	s.handler = with.dispatcher.NewHandler(forward.Service{
+		AddedName: s.added.Name, IsNew: config.isNew, Logger: s.logger, Routes: routes, Hosts: s.hosts, Transports: s.transports, Health: s.health,
+		Nodes: s.nodes, Traffic: s.traffic, Caches: &s.caches, Leader: s.leader, Relay: s.control.Relay,
+	})
 	return s, nil
 }
 
@@ -107,8 +118,8 @@ func (s *service) openHosts(ctx context.Context, with *shared, config serviceCon
 	ctx, cancel := context.WithTimeout(ctx, s.settings.initial.FirstWait)
 	defer cancel()
 	return hosttable.Open(ctx, hosttable.Config{
-		Routes: s.routes, DataDir: config.dataDir, Seal: with.seal, HTTPS: with.ports.HTTPS != nil, Logger: s.logger,
-		IsRestored: config.isRestored || s.routes.Restored() != nil, Changed: with.dispatcher.updateHosts, Revised: config.hasNews,
+		Routes: s.routes, DataDir: config.dataDir, Seal: with.seal, HTTPS: s.settings.initial.HTTPSListen != "", Logger: s.logger,
+		IsRestored: config.isRestored || s.routes.Restored() != nil, Changed: with.dispatcher.UpdateHosts, Revised: config.hasNews,
 		Fetch: func(ctx context.Context, has api.Version) (api.DomainUpdate, error) {
 			return s.control.DomainUpdate(ctx, s.settings.initial.ID, has)
 		},
@@ -119,53 +130,18 @@ func (s *service) openHosts(ctx context.Context, with *shared, config serviceCon
 func (s *service) start(server *inbound.Server) {
 	ctx, cancel := context.WithCancel(context.Background())
 	reports, stopReports := context.WithCancel(ctx)
-	s.server, s.stopTasks, s.stopReports = server, cancel, stopReports
+	s.stopTasks, s.stopReports = cancel, stopReports
+	s.handler.Start(ctx, &s.tasks, server)
 	s.tasks.Go(func() { s.hosts.Run(reports) })
-	checker := &nodehealth.LinkChecker{Links: s.links, Routes: s.routes, Transports: s.transports, Nodes: s.metrics.nodes}
+	checker := &nodehealth.LinkChecker{Links: s.links, Routes: s.routes, Transports: s.transports, Nodes: s.nodes}
 	s.tasks.Go(func() { checker.Run(reports) })
-	s.tasks.Go(func() { s.watchRings(ctx, s.transports.PrepareNames, s.tunnels.closeMoved, s.endMovedStreams) })
 	down := nodehealth.DownNodesConfig{
-		Routes: s.routes, Links: s.links, Transports: s.transports, EachWaiter: s.eachWaiter, Logger: s.logger,
+		Routes: s.routes, Links: s.links, Transports: s.transports, EachWaiter: s.handler.EachWaiter, Logger: s.logger,
 		Deadline: func() time.Duration { return s.settings.current().Deadline },
 	}
 	s.tasks.Go(func() { nodehealth.WatchDownNodes(ctx, down) })
-	cacheWatch := &cachewatch.Watcher{Routes: s.routes, Chooser: &s.handler.caches, Leader: s.leader, Transports: s.transports, Logger: s.logger}
+	cacheWatch := &cachewatch.Watcher{Routes: s.routes, Chooser: &s.caches, Leader: s.leader, Transports: s.transports, Logger: s.logger}
 	s.tasks.Go(func() { cacheWatch.Run(ctx) })
-	if s.settings.initial.OnMove == OnMoveClose {
-		s.tasks.Go(func() { s.endMovedCalls(ctx) })
-	}
-}
-
-// watchRings calls some functions with each new ring, until the context ends.
-func (s *service) watchRings(ctx context.Context, watchers ...func(*routing.Ring)) {
-	changed := s.routes.Ready()
-	for {
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
-		}
-		ring := s.routes.Ring()
-		for _, watch := range watchers {
-			watch(ring)
-		}
-		changed = ring.Superseded
-	}
-}
-
-// eachAttempt calls a function for each request of the service that is at a node. During a call, the request does not change its attempt.
-func (s *service) eachAttempt(do func(*attempt)) {
-	s.server.EachCloser(func(closer io.Closer) {
-		if a, ok := closer.(*attempt); ok && a.handler == s.handler {
-			do(a)
-		}
-	})
-}
-
-// eachWaiter calls a function for each request and tunnel of the service that is at a node.
-func (s *service) eachWaiter(do func(nodehealth.Waiter)) {
-	s.eachAttempt(func(a *attempt) { do(a) })
-	s.tunnels.forEach(func(c *upgradedConn) { do(c) })
 }
 
 // releaseDisk leaves the service's files to another process.
@@ -183,8 +159,7 @@ func (s *service) reclaimDisk() {
 // abort ends all requests and tunnels in flight.
 func (s *service) abort() {
 	s.abortOnce.Do(func() {
-		close(s.aborted)
-		s.tunnels.closeAll()
+		s.handler.Abort()
 		s.transports.Close()
 	})
 }
@@ -192,7 +167,9 @@ func (s *service) abort() {
 // close aborts the requests, and stops the tasks.
 func (s *service) close() {
 	s.abort()
-	s.stopTasks()
+	if s.stopTasks != nil {
+		s.stopTasks()
+	}
 	s.tasks.Wait()
 	s.routes.Close()
 	if s.added.Name != "" {

@@ -61,7 +61,7 @@ func (s *service) inFlightAtLeaving(current *routing.Ring) (requests map[api.Nod
 			if !isLeaving || len(requests) == api.LinksMax {
 				continue
 			}
-			if count := s.metrics.nodes.Of(node.ID).InFlight.Load(); count > 0 || !isBusy {
+			if count := s.nodes.Of(node.ID).InFlight.Load(); count > 0 || !isBusy {
 				requests[node.ID] = count
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/dataplane/internal/inbound"
 )
 
@@ -126,7 +127,7 @@ func (s *services) openAdded(ctx context.Context, config serviceConfig) (_ *serv
 
 // save saves the list of a lineup, unless the disk lacks a table of hosts that the next process would take for an empty one.
 func (s *services) save(next *lineup) error {
-	lacksHosts := func(running *service) bool { return running.hosts.Table() == nil && !running.handler.isNew }
+	lacksHosts := func(running *service) bool { return running.hosts.Table() == nil && !running.handler.IsNew }
 	if slices.ContainsFunc(next.all[1:], lacksHosts) {
 		return errors.New("cannot save the list of services yet: the table of hosts of a service is missing")
 	}
@@ -136,11 +137,11 @@ func (s *services) save(next *lineup) error {
 
 // publish routes requests by a lineup, and then lets beats name its list.
 func (s *services) publish(next *lineup) {
-	handlers := make([]*handler, len(next.all))
+	handlers := make([]*forward.Handler, len(next.all))
 	for i, running := range next.all {
 		handlers[i] = running.handler
 	}
-	s.shared.dispatcher.set(next.list, handlers)
+	s.shared.dispatcher.Set(next.list, handlers)
 	s.startMissing(next)
 	before := s.current.Swap(next)
 	if s.server != nil && before.list.Digest != next.list.Digest {
@@ -158,7 +159,7 @@ func (s *services) start(server *inbound.Server) {
 
 func (s *services) startMissing(in *lineup) {
 	for _, running := range in.all {
-		if s.server != nil && running.server == nil {
+		if s.server != nil && running.stopTasks == nil {
 			running.start(s.server)
 		}
 	}

@@ -62,7 +62,7 @@ func TestManySlowClients(t *testing.T) {
 	}
 	t.Logf("20 requests of another client have ended after %v", time.Since(begun))
 	slow.Wait()
-	wait.For(t, "the end of slow requests", func() bool { return proxy.first.metrics.inFlight.Load() == 0 })
+	wait.For(t, "the end of slow requests", func() bool { return valueOf(proxy, "requests_in_flight") == 0 })
 	t.Logf("%d slow clients of each kind: all disconnected after %v", slowClients, time.Since(begun))
 	for kind := range statuses {
 		statuses[kind].Range(func(_, status any) bool {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/dataplane/internal/accesslog"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -54,18 +55,18 @@ func TestSplice(t *testing.T) {
 	responses := bufio.NewReader(conn)
 	f := func(size int, query string, wantSpliced bool) {
 		t.Helper()
-		before := proxy.shared.pipes.Bytes.Load()
+		before := proxy.dispatcher.Pipes().Bytes.Load()
 		_, _ = fmt.Fprintf(conn, "GET /kv/%d%s HTTP/1.1\r\nHost: h\r\n\r\n", size, query)
 		if _, body := readResponse(t, responses); body != string(data[:size]) {
 			t.Fatalf("%d bytes: the body differs, and has %d", size, len(body))
 		}
-		if spliced := proxy.shared.pipes.Bytes.Load() - before; (spliced > 0) != wantSpliced || spliced > uint64(size) {
+		if spliced := proxy.dispatcher.Pipes().Bytes.Load() - before; (spliced > 0) != wantSpliced || spliced > uint64(size) {
 			t.Errorf("%d bytes%s: %d were spliced", size, query, spliced)
 		}
 	}
 	for range 2 {
-		f(spliceMin-1, "", false)
-		f(spliceMin, "", true)
+		f(forward.SpliceMin-1, "", false)
+		f(forward.SpliceMin, "", true)
 		f(3<<20, "", true)
 		f(3<<20, "?chunks", false)
 		f(1, "", false)
@@ -101,7 +102,7 @@ func TestSpliceTruncated(t *testing.T) {
 			if !bytes.HasPrefix(want, got) || timeout == wait.Limit && len(got) < len(want) {
 				t.Errorf("the client received %d bytes, want %d", len(got), len(want))
 			}
-			if proxy.shared.pipes.Bytes.Load() == 0 {
+			if proxy.dispatcher.Pipes().Bytes.Load() == 0 {
 				t.Error("no bytes were spliced")
 			}
 		})
@@ -125,7 +126,7 @@ func TestSpliceClientGone(t *testing.T) {
 			proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())), func(c *Config) { c.StreamTimeout = timeout })
 			conn := dial(t, proxy)
 			_, _ = io.WriteString(conn, getA)
-			wait.For(t, "a part of the response", func() bool { return proxy.shared.pipes.Bytes.Load() > 0 })
+			wait.For(t, "a part of the response", func() bool { return proxy.dispatcher.Pipes().Bytes.Load() > 0 })
 			then(conn)
 			select {
 			case <-ended:

@@ -8,9 +8,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/http/upstream"
 )
 
 // TestStarting: a request whose key's program starts is sent again beyond its deadline, but only for as long as the node says.
@@ -49,24 +46,3 @@ func TestStarting(t *testing.T) {
 		refused(t, open(t, 1, time.Minute), fmt.Sprintf(post, 2<<20, strings.Repeat("x", 2<<20)), 503, "slot_moving")
 	})
 }
-
-// TestStartingEndsBeforeDeadline: an attempt just before the deadline would time out, and the client learn that it may have been applied.
-func TestStartingEndsBeforeDeadline(t *testing.T) {
-	t.Parallel()
-	proxy, _ := start(t, ringOf(t, 1, 5, up("n1", "127.0.0.1:1")), func(c *Config) { c.Deadline = time.Hour })
-	response := &pageResponse{Response: closedResponse{}}
-	if err := response.head.Parse([]byte("HTTP/1.1 421 Misdirected Request\r\nStead-Starting: 1000\r\nContent-Length: 0\r\n\r\n")); err != nil {
-		t.Fatal(err)
-	}
-	x := newExchange(proxy.first.handler)
-	x.client.started, x.delivery.deadline = time.Now().Add(-time.Hour), time.Now().Add(time.Minute)
-	x.client.to = proxy.dispatcher.choose(nil, nil)
-	state := x.newRetryState()
-	if problem := state.retryStarting(response); problem == nil || problem.Code != api.CodeSlotMoving {
-		t.Errorf("got %v", problem)
-	}
-}
-
-type closedResponse struct{ upstream.Response }
-
-func (closedResponse) Close() {}

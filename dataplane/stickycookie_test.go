@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/internal/http/forwarded"
 	"github.com/stead-io/stead/internal/testkit/logs"
 )
@@ -60,41 +61,9 @@ func TestUnusableStickyCookie(t *testing.T) {
 	f("stead-key="+keyA+"; a=b; stead-key="+keyB, keyA, true)
 }
 
-func TestStickyCookieAttributes(t *testing.T) {
-	t.Parallel()
-	f := func(edit func(*StickyCookie), want, wantSecure string) {
-		t.Helper()
-		config := newStickyCookie()
-		edit(&config)
-		if err := config.validate(); err != nil {
-			t.Errorf("%+v: %v", config, err)
-		}
-		policy := newStickyPolicy(config)
-		for secure, want := range map[bool]string{false: want, true: wantSecure} {
-			got := string(policy.appendCookie(nil, []byte("k"), secure))
-			if want = "Set-Cookie: " + want + "\r\n" + cacheControl; got != want {
-				t.Errorf("%+v: got %q, want %q", config, got, want)
-			}
-		}
-	}
-	both := func(edit func(*StickyCookie), want string) {
-		t.Helper()
-		f(edit, want, want)
-	}
-	f(func(*StickyCookie) {}, "stead-key=k; Path=/; HttpOnly; SameSite=Lax", "stead-key=k; Path=/; HttpOnly; SameSite=Lax; Secure")
-	f(func(c *StickyCookie) { c.SameSite, c.MaxAge, c.Domain = SameSiteStrict, time.Hour, "example.com" },
-		"stead-key=k; Path=/; Domain=example.com; Max-Age=3600; HttpOnly; SameSite=Strict",
-		"stead-key=k; Path=/; Domain=example.com; Max-Age=3600; HttpOnly; SameSite=Strict; Secure")
-	both(func(c *StickyCookie) { c.Secure = SecureNever }, "stead-key=k; Path=/; HttpOnly; SameSite=Lax")
-	both(func(c *StickyCookie) { c.Secure = SecureAlways }, "stead-key=k; Path=/; HttpOnly; SameSite=Lax; Secure")
-	both(func(c *StickyCookie) { c.SameSite = SameSiteNone }, "stead-key=k; Path=/; HttpOnly; SameSite=None; Secure")
-	both(func(c *StickyCookie) { c.Name = "__Host-key" }, "__Host-key=k; Path=/; HttpOnly; SameSite=Lax; Secure")
-	both(func(c *StickyCookie) { c.Name, c.Domain = "__secure-key", ".a.example" }, "__secure-key=k; Path=/; Domain=.a.example; HttpOnly; SameSite=Lax; Secure")
-}
-
 func TestInvalidStickyCookie(t *testing.T) {
 	t.Parallel()
-	f := func(want string, edit func(*StickyCookie)) {
+	f := func(want string, edit func(*forward.StickyCookie)) {
 		t.Helper()
 		config := NewConfig()
 		edit(&config.StickyCookie)
@@ -102,20 +71,20 @@ func TestInvalidStickyCookie(t *testing.T) {
 			t.Errorf("%+v: %v, want %q", config.StickyCookie, err, want)
 		}
 	}
-	for _, name := range []string{"", "a b", "a=b", "a;b", `"a"`, "ä", strings.Repeat("n", cookieNameMax+1)} {
-		f("not a valid name", func(c *StickyCookie) { c.Name = name })
+	for _, name := range []string{"", "a b", "a=b", "a;b", `"a"`, "ä", strings.Repeat("n", forward.CookieNameMax+1)} {
+		f("not a valid name", func(c *forward.StickyCookie) { c.Name = name })
 	}
-	f("SameSite", func(c *StickyCookie) { c.SameSite = "" })
-	f("Secure", func(c *StickyCookie) { c.Secure = "yes" })
-	f("its SameSite is none", func(c *StickyCookie) { c.SameSite, c.Secure = SameSiteNone, SecureNever })
-	f("begins with __Secure-", func(c *StickyCookie) { c.Name, c.Secure = "__Secure-key", SecureNever })
-	f("begins with __Host-", func(c *StickyCookie) { c.Name, c.Secure = "__host-key", SecureNever })
-	f("with a domain", func(c *StickyCookie) { c.Name, c.Domain = "__Host-key", "example.com" })
+	f("SameSite", func(c *forward.StickyCookie) { c.SameSite = "" })
+	f("Secure", func(c *forward.StickyCookie) { c.Secure = "yes" })
+	f("its SameSite is none", func(c *forward.StickyCookie) { c.SameSite, c.Secure = forward.SameSiteNone, forward.SecureNever })
+	f("begins with __Secure-", func(c *forward.StickyCookie) { c.Name, c.Secure = "__Secure-key", forward.SecureNever })
+	f("begins with __Host-", func(c *forward.StickyCookie) { c.Name, c.Secure = "__host-key", forward.SecureNever })
+	f("with a domain", func(c *forward.StickyCookie) { c.Name, c.Domain = "__Host-key", "example.com" })
 	for _, domain := range []string{".", "a..b", "example.com.", "example.com:80", "https://example.com", "*.example.com", "127.0.0.1", "::1", "a;b", "-a.b", "bücher.example"} {
-		f("not a valid domain", func(c *StickyCookie) { c.Domain = domain })
+		f("not a valid domain", func(c *forward.StickyCookie) { c.Domain = domain })
 	}
-	for _, age := range []time.Duration{-time.Second, time.Millisecond, durationMax + time.Second} {
-		f("maximum age", func(c *StickyCookie) { c.MaxAge = age })
+	for _, age := range []time.Duration{-time.Second, time.Millisecond, forward.DurationMax + time.Second} {
+		f("maximum age", func(c *forward.StickyCookie) { c.MaxAge = age })
 	}
 }
 

@@ -139,17 +139,3 @@ func TestStickyOverTLS(t *testing.T) {
 		t.Errorf("got %v", response.Header)
 	}
 }
-
-// TestStickyKeyAllocatesNothing checks that generating a key and its cookie allocates nothing.
-func TestStickyKeyAllocatesNothing(t *testing.T) {
-	var key stickyKey
-	policy := newStickyPolicy(newStickyCookie())
-	out := make([]byte, 0, 512)
-	n := testing.AllocsPerRun(100, func() {
-		key.generate()
-		out = policy.appendCookie(out[:0], key.key, true)
-	})
-	if n != 0 {
-		t.Errorf("%v allocations", n)
-	}
-}

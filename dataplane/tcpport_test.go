@@ -14,6 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -34,13 +35,13 @@ func expectEcho(t *testing.T, conn net.Conn) {
 func TestTCPOnMove(t *testing.T) {
 	t.Parallel()
 	n1, n2 := startGreeter(t, "n1"), startGreeter(t, "n2")
-	for _, policy := range []TunnelMovePolicy{OnMoveClose, OnMoveHold} {
+	for _, policy := range []forward.TunnelMovePolicy{forward.OnMoveClose, forward.OnMoveHold} {
 		proxy, control := start(t, ringOf(t, 1, 1, n1), patient, byClientIP, func(c *Config) { c.OnMove = policy })
 		conn := openTCP(t, proxy, "n1")
 		control.publish(ringOf(t, 2, 2, n2))
 		wait.For(t, "the new ring", func() bool { return proxy.first.routes.Ring().Version().Number == 2 })
 		expectEcho(t, openTCP(t, proxy, "n2"))
-		if policy == OnMoveHold {
+		if policy == forward.OnMoveHold {
 			expectEcho(t, conn)
 		} else {
 			expectReset(t, conn)
@@ -62,12 +63,12 @@ func TestTCPNodeGetsAnotherAddress(t *testing.T) {
 func TestTCPWaitsForItsNode(t *testing.T) {
 	t.Parallel()
 	gone, n2 := up("n1", cluster.FreeAddress(t)), startGreeter(t, "n2")
-	unlessLate(t, dialTimeout/2, func() error {
+	unlessLate(t, forward.DialTimeout/2, func() error {
 		proxy, control := start(t, ringOf(t, 1, 1, gone), patient, byClientIP)
 		conn := dialTCP(t, proxy, 1)
 		defer conn.Close()
 		send(t, conn, "early")
-		wait.For(t, "a retry", func() bool { return proxy.first.metrics.retries.Load() > 0 })
+		wait.For(t, "a retry", func() bool { return valueOf(proxy, "upstream_retries_total") > 0 })
 		control.publish(ringOf(t, 2, 2, n2))
 		got := make([]byte, len("n2early"))
 		if _, err := io.ReadFull(conn, got); err != nil || string(got) != "n2early" {
@@ -140,7 +141,7 @@ func TestTCPBulk(t *testing.T) {
 	if got, err := io.ReadAll(conn); err != nil || !bytes.Equal(got, data) {
 		t.Fatalf("received %d of %d bytes, or others: %v", len(got), len(data), err)
 	}
-	if runtime.GOOS == "linux" && proxy.shared.pipes.Bytes.Load() == 0 {
+	if runtime.GOOS == "linux" && proxy.dispatcher.Pipes().Bytes.Load() == 0 {
 		t.Error("nothing was spliced")
 	}
 	metric(t, proxy, "stead_proxy_tcp_to_nodes_bytes_total 1.6777216e+07")

@@ -183,7 +183,7 @@ func TestSpansOfTunnels(t *testing.T) {
 	proxy, _ := start(t, ringOf(t, 1, 5, up("n1", node.address())), collector.configure(1))
 	conn := dial(t, proxy)
 	_, _ = io.WriteString(conn, "GET /kv/a HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: echo\r\n\r\nhello")
-	wait.For(t, "a tunnel", func() bool { return proxy.first.tunnels.count() == 1 })
+	wait.For(t, "a tunnel", func() bool { return valueOf(proxy, "tunnels") == 1 })
 	_ = conn.(*net.TCPConn).CloseWrite()
 	if got, err := io.ReadAll(conn); !strings.HasSuffix(string(got), "\r\n\r\nhello") || err != nil {
 		t.Errorf("echoed %q, %v", got, err)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -83,13 +84,13 @@ func TestTrailersOfNetHTTP(t *testing.T) {
 }
 
 // TestInterimResponses checks that interim responses are forwarded at once, without hop-by-hop fields, and at most
-// interimsMax.
+// forward.InterimsMax.
 func TestInterimResponses(t *testing.T) {
 	t.Parallel()
 	proceed := make(chan struct{})
 	node := startNode(t, func(conn net.Conn, _ int, request received) bool {
 		if strings.Contains(request.raw, "/kv/many") {
-			_, _ = io.WriteString(conn, strings.Repeat("HTTP/1.1 102 Processing\r\n\r\n", interimsMax+10))
+			_, _ = io.WriteString(conn, strings.Repeat("HTTP/1.1 102 Processing\r\n\r\n", forward.InterimsMax+10))
 		} else {
 			_, _ = io.WriteString(conn, "HTTP/1.1 103 Early Hints\r\nLink: </a>\r\nConnection: b\r\nB: c\r\nStead-Epoch: 1\r\nContent-Length: 7\r\n\r\n")
 			select {
@@ -115,7 +116,7 @@ func TestInterimResponses(t *testing.T) {
 	if got, _ := talk(t, proxy, "GET /kv/a HTTP/1.0\r\n\r\n"); !strings.HasPrefix(got, "HTTP/1.1 200") {
 		t.Errorf("a client of HTTP/1.0 got %q", got)
 	}
-	if got, _ := talkFor(t, proxy, "GET /kv/many HTTP/1.1\r\nHost: h\r\n\r\n", okResponse); strings.Count(got, " 102 ") != interimsMax || !strings.HasSuffix(got, okResponse) {
+	if got, _ := talkFor(t, proxy, "GET /kv/many HTTP/1.1\r\nHost: h\r\n\r\n", okResponse); strings.Count(got, " 102 ") != forward.InterimsMax || !strings.HasSuffix(got, okResponse) {
 		t.Errorf("%d interim responses were forwarded, and %q", strings.Count(got, " 102 "), got[max(0, len(got)-80):])
 	}
 }
@@ -138,10 +139,10 @@ func TestEndlessInterimResponses(t *testing.T) {
 			send(t, conn, strings.Replace(request, "\r\n", "\r\nHost: h\r\nConnection: close\r\n", 1))
 			got, err := io.ReadAll(conn)
 			interims := strings.Count(string(got), " 102 ")
-			if interims < interimsMax && deadline < wait.Limit/2 {
+			if interims < forward.InterimsMax && deadline < wait.Limit/2 {
 				continue // the machine was too slow to forward them in time
 			}
-			if interims != interimsMax || !strings.Contains(string(got), "HTTP/1.1 504 Gateway Timeout\r\n") || err != nil {
+			if interims != forward.InterimsMax || !strings.Contains(string(got), "HTTP/1.1 504 Gateway Timeout\r\n") || err != nil {
 				t.Errorf("got %q, %v", got, err)
 			}
 			break

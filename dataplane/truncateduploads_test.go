@@ -52,7 +52,7 @@ func TestTruncatedUploadReported(t *testing.T) {
 			conn := dial(t, proxy)
 			_, _ = io.WriteString(conn, data)
 			if want == "client_gone" {
-				wait.For(t, "the request", func() bool { return proxy.first.metrics.inFlight.Load() == 1 })
+				wait.For(t, "the request", func() bool { return valueOf(proxy, "requests_in_flight") == 1 })
 				gone++
 			} else {
 				malformed++
@@ -61,7 +61,7 @@ func TestTruncatedUploadReported(t *testing.T) {
 			if count++; problemLogged(t, path, count) != want {
 				t.Errorf("logged is %s, want %s", waitForLines(t, path, count)[count-1], want)
 			}
-			wait.For(t, "the end of the request", func() bool { return proxy.first.metrics.inFlight.Load() == 0 })
+			wait.For(t, "the end of the request", func() bool { return valueOf(proxy, "requests_in_flight") == 0 })
 		})
 	}
 	long := strings.Repeat("x", 200<<10)
@@ -108,12 +108,12 @@ func TestHTTP2TruncatedUploadReported(t *testing.T) {
 			}
 			c.begin(1, false, fields...)
 			_ = c.WriteData(1, false, []byte(data))
-			wait.For(t, "the request", func() bool { return proxy.first.metrics.inFlight.Load() == 1 })
+			wait.For(t, "the request", func() bool { return valueOf(proxy, "requests_in_flight") == 1 })
 			leave(c)
 			if count++; problemLogged(t, path, count) != want {
 				t.Errorf("logged is %s, want %s", waitForLines(t, path, count)[count-1], want)
 			}
-			wait.For(t, "the end of the request", func() bool { return proxy.first.metrics.inFlight.Load() == 0 })
+			wait.For(t, "the end of the request", func() bool { return valueOf(proxy, "requests_in_flight") == 0 })
 		})
 	}
 	resets := func(c *framed) { _ = c.WriteRSTStream(1, http2.ErrCodeCancel) }

@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 	"github.com/stead-io/stead/internal/testkit/authority"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -184,8 +185,8 @@ func TestTunnelsOfMovedSlots(t *testing.T) {
 		send(t, conn, hello)
 		expect(t, conn, hello)
 	}
-	wait.For(t, "only the other tunnels to be left", func() bool { return proxy.first.tunnels.count() == float64(clients-moved) })
-	if got := proxy.first.tunnels.moved.Load(); moved == 0 || got != uint64(moved) {
+	wait.For(t, "only the other tunnels to be left", func() bool { return valueOf(proxy, "tunnels") == clients-moved })
+	if got := valueOf(proxy, "tunnels_moved_total"); moved == 0 || got != moved {
 		t.Errorf("%d tunnels were closed, %d are counted", moved, got)
 	}
 }
@@ -194,7 +195,7 @@ func TestTunnelsOfMovedSlots(t *testing.T) {
 func TestTunnelsHold(t *testing.T) {
 	t.Parallel()
 	nodes := []ring.Node{up("n1", startEcho(t).address()), up("n2", startEcho(t).address())}
-	proxy, control := start(t, ringWithOwner(t, 1, 1, 0, nodes...), func(c *Config) { c.OnMove = OnMoveHold })
+	proxy, control := start(t, ringWithOwner(t, 1, 1, 0, nodes...), func(c *Config) { c.OnMove = forward.OnMoveHold })
 	conn := openTunnel(t, proxy, "a")
 	current := proxy.first.routes.Ring()
 	control.publish(ringWithOwner(t, 2, 2, 1, nodes...))
@@ -223,7 +224,7 @@ func TestTunnelsClosed(t *testing.T) {
 	gone := openTunnel(t, proxy, "stays").(*net.TCPConn)
 	_ = gone.SetLinger(0)
 	_ = gone.Close()
-	wait.For(t, "the end of both tunnels", func() bool { return proxy.first.tunnels.count() == 0 && node.connections() == 0 })
+	wait.For(t, "the end of both tunnels", func() bool { return valueOf(proxy, "tunnels") == 0 && node.connections() == 0 })
 }
 
 // TestTunnelsIdle checks that an idle tunnel is closed after TunnelIdle.
@@ -253,7 +254,7 @@ func TestTunnelsDrain(t *testing.T) {
 		expect(t, conn, hello)
 	}
 	_ = conns[0].Close()
-	wait.For(t, "one tunnel to be left", func() bool { return proxy.first.tunnels.count() == 1 })
+	wait.For(t, "one tunnel to be left", func() bool { return valueOf(proxy, "tunnels") == 1 })
 	expect(t, conns[1], leavingFrame)
 	expectEnd(t, conns[1])
 	_ = conns[1].Close()

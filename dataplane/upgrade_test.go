@@ -33,10 +33,12 @@ func TestTunnel(t *testing.T) {
 		send(t, conn, hello)
 		expect(t, conn, hello)
 	}
-	wait.For(t, "one tunnel", func() bool { return proxy.first.tunnels.count() == 1 && proxy.first.metrics.inFlight.Load() == 0 })
+	wait.For(t, "one tunnel", func() bool {
+		return valueOf(proxy, "tunnels") == 1 && valueOf(proxy, "requests_in_flight") == 0
+	})
 	_ = conn.(*net.TCPConn).CloseWrite()
 	expectEnd(t, conn)
-	wait.For(t, "the end of all tunnels", func() bool { return proxy.first.tunnels.count() == 0 && node.connections() == 0 })
+	wait.For(t, "the end of all tunnels", func() bool { return valueOf(proxy, "tunnels") == 0 && node.connections() == 0 })
 	if stats := &proxy.first.transports.H1.Stats; stats.Connects.Load() != 1 || stats.Reuses.Load() != 0 {
 		t.Errorf("%d connects, %d reuses", stats.Connects.Load(), stats.Reuses.Load())
 	}
@@ -93,7 +95,7 @@ func TestTunnelRefused(t *testing.T) {
 		}
 		node.next(t)
 	}
-	if stats := &proxy.first.transports.H1.Stats; stats.Connects.Load() != 3 || stats.Reuses.Load() != 0 || proxy.first.tunnels.total.Load() != 0 {
+	if stats := &proxy.first.transports.H1.Stats; stats.Connects.Load() != 3 || stats.Reuses.Load() != 0 || valueOf(proxy, "tunnels_total") != 0 {
 		t.Errorf("%d connects, %d reuses", stats.Connects.Load(), stats.Reuses.Load())
 	}
 	wait.For(t, "one connection to the node to be left", func() bool { return node.connections() == 1 })

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/forward"
 )
 
 // changingNode is a node whose address can be used by a node of another cluster. That refuses requests as the guard does.
@@ -98,8 +99,8 @@ func TestWrongNode(t *testing.T) {
 					t.Errorf("%d requests were refused on one connection; that of the last one was used again: %v", requests, from == last.RemoteAddr)
 				}
 			}
-			if len(refused) != 3 || proxy.first.metrics.misdirected.Load() != 0 {
-				t.Errorf("%d requests were refused, %d count as misdirected", len(refused), proxy.first.metrics.misdirected.Load())
+			if len(refused) != 3 || valueOf(proxy, "upstream_moved_total") != 0 {
+				t.Errorf("%d requests were refused, %d count as misdirected", len(refused), valueOf(proxy, "upstream_moved_total"))
 			}
 
 			node.others.Store(math.MaxInt64)
@@ -128,17 +129,17 @@ func TestWrongNodeFailsFast(t *testing.T) {
 	var asking sync.WaitGroup
 	for i := range 4 {
 		asking.Go(func() {
-			time.Sleep(time.Duration(i) * dialTimeout / 10) // as in TestFailsFast
+			time.Sleep(time.Duration(i) * forward.DialTimeout / 10) // as in TestFailsFast
 			refused(t, proxy, getA, 503, "owner_down")
 		})
 	}
 	asking.Wait()
 	metric(t, proxy, "stead_proxy_upstream_given_up_nodes 1")
-	before := proxy.first.metrics.breakerOpen.Load()
+	before := valueOf(proxy, "upstream_given_up_requests_total")
 	for range 50 {
 		refused(t, proxy, getA, 503, "owner_down")
 	}
-	if proxy.first.metrics.breakerOpen.Load() == before {
+	if valueOf(proxy, "upstream_given_up_requests_total") == before {
 		t.Error("no request was refused at once")
 	}
 	logged := 0

@@ -1,7 +1,7 @@
 // Package domains has what members and proxies share about listed hosts: their spelling, and the sealing of their certificates.
 //
 // The way of a host: controlplane/internal/httpapi checks it, and internal/control/fsm puts it into the table (domains.go in both). The response to
-// a proxy's beat names the table's revision. dataplane/internal/hosttable fetches and saves the changes, and dataplane/domains.go routes by
+// a proxy's beat names the table's revision. dataplane/internal/hosttable fetches and saves the changes, and package forward beside it routes by
 // them. Then controlplane/internal/issuer orders a certificate, which takes the same way.
 //
 // The hosts are not a part of the ring, because every node and every client would then have to load them.

@@ -2,7 +2,7 @@
 // control plane and keeps a copy of the ring on disk.
 //
 // It owns the decision whether a new ring is applied. It does not read keys (see shardkey) or choose nodes for
-// requests (see dataplane/route.go). Its invariants: once a ring has nodes, only rings of the same cluster are applied,
+// requests (see dataplane/internal/forward). Its invariants: once a ring has nodes, only rings of the same cluster are applied,
 // and no older ones; key rules, settings and slots change together, so that a Ring never mixes two versions.
 package routing
 

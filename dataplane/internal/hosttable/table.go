@@ -1,5 +1,5 @@
 // Package hosttable is a proxy's copy of the listed hosts: it follows the control plane, saves the table, and looks up hosts. What a
-// request gets for its host is up to package dataplane.
+// request gets for its host is up to package forward.
 package hosttable
 
 import (

@@ -35,7 +35,7 @@ const (
 //     another node at once.
 //   - Each side can close its direction, and go on reading. If one side resets the connection, the proxy resets the other side. If the
 //     proxy itself ends a connection, it resets both, except a side that has already got the other one's end.
-//   - A connection counts towards --connections and --connections-per-address. A proxy that stops, or is replaced by SIGUSR2,
+//   - A connection counts towards --connections and --conns-per-ip. A proxy that stops, or is replaced by SIGUSR2,
 //     keeps it for up to --stop-timeout.
 //   - Health checks have no PROXY header.
 //   - The access log has a line for each connection when it ends, which says why the proxy has refused or ended it. The metrics
