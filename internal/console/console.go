@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"path"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -54,6 +55,11 @@ type file struct {
 
 // Handler returns a handler for Path and everything below it.
 func Handler() http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { serve(loadFiles(), w, r) })
+}
+
+// loadFiles returns the files by path. The handlers of all services share them.
+var loadFiles = sync.OnceValue(func() map[string]file {
 	files := make(map[string]file)
 	_ = fs.WalkDir(embedded, "ui", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
@@ -65,8 +71,8 @@ func Handler() http.Handler {
 		return err // never: embedded files can be read
 	})
 	files[Path] = files[Path+"index.html"]
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { serve(files, w, r) })
-}
+	return files
+})
 
 func serve(files map[string]file, w http.ResponseWriter, r *http.Request) {
 	found, exists := files[r.URL.Path]

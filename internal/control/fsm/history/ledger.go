@@ -105,7 +105,7 @@ func (r *Recorder) WriteLedger(before, after Ring, hasSetSlots bool) (beginsGene
 
 // recordStep records the version that a command has made, if that has moved a primary or changed a node.
 func (l *Ledger) recordStep(point ledger.Point, record *versionRecord, after Ring) {
-	step := ledger.Step{Point: point}
+	step := ledger.Step{Point: point, Rows: make([]ledger.Row, 0, len(record.Before.Slots))}
 	for i, number := range record.Before.Slots {
 		if is, movedBy := after.Primary(number); is != record.primaryBefore(i) {
 			step.Rows = append(step.Rows, ledger.Row{Slot: number, Replicas: []ring.NodeIndex{is}, Change: movedBy})

@@ -141,6 +141,13 @@ func (s *Slots) reset(count int) {
 	s.chunks, s.recovering = slices.Collect(slices.Chunk(slots, chunkSlots)), 0
 }
 
+// found is like reset, but all slots share one chunk, so only a slotEditor may change them. The first state of a service stays in use
+// for long, and would otherwise take as much memory as its present one.
+func (s *Slots) found(count int) {
+	s.reset(chunkSlots)
+	s.chunks = slices.Repeat(s.chunks, count/chunkSlots)
+}
+
 // Count returns the number of slots, 0 before the cluster is founded.
 func (s *Slots) Count() int {
 	if len(s.chunks) == 0 {

@@ -66,7 +66,7 @@ func (t *Txn) Apply(command Command) *api.Problem {
 
 // Found creates the slots of a new cluster, which has its settings already.
 func (t *Txn) Found() {
-	t.state.Slots.reset(1 << t.info.Settings.SlotBits)
+	t.state.Slots.found(1 << t.info.Settings.SlotBits)
 	t.state.Slots.want = wanttable.New(t.state.Slots.Count(), t.info.Settings.Replicas)
 	t.oldSettings, t.state.Slots.slotsIndex = &api.Settings{}, t.info.Index
 }
