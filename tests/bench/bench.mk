@@ -57,6 +57,7 @@ bench-neighbours: TEST := TestNeighbours ## one tenant sends 50 times the reques
 bench-large: TEST := TestLargeDatabases ## databases of 1 GB behind sidecars: small and large writes, memory, fail-over, return
 bench-sidecar: TEST := TestSidecar ## proxy and sidecar together, beside HAProxy twice in a row: CPU per request, about a minute
 bench-domains: TEST := TestDomains ## a proxy with 10,000 hosts: its start, its memory, and CPU per request beside an earlier build
+bench-services: TEST := TestServices(Idle|Request) ## ten idle services beside one, and a request among 50 services beside one, about ten minutes
 bench-client: TEST := TestClient ## a Go program that sends requests to the nodes itself, beside net/http and a proxy, about half a minute
 bench-libraries: TEST := TestLibraries ## each feature of the libraries for Go, Node.js and Python, beside the same program without Stead and the last release, about three minutes
 bench-libraries-drain: TEST := TestLibrariesDrain ## the CPU that each direct client spends on a drain in a ring of 65,536 slots, beside the last release

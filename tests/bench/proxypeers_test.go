@@ -93,10 +93,14 @@ func startStead(t testing.TB, build string, nodes []string, more ...string) (*cl
 
 func startRing(t testing.TB, nodes []string) *cluster.Cluster {
 	c := startControl(t)
+	registerBackends(c, nodes)
+	return c
+}
+
+func registerBackends(c *cluster.Cluster, nodes []string) {
 	for i, address := range nodes {
 		c.Static(fmt.Sprintf("b%d", i+1), address)
 	}
-	return c
 }
 
 // startControl runs the control plane for a proxy.
@@ -296,7 +300,7 @@ func awaitResponsesOver(t testing.TB, name, address string, usesTLS bool) {
 		}
 		defer func() { _ = conn.Close() }()
 		_ = conn.SetDeadline(time.Now().Add(time.Second))
-		_, _ = io.WriteString(conn, "GET /64 HTTP/1.1\r\nHost: bench\r\n"+benchKeyHeader+": k\r\n\r\n")
+		_, _ = io.WriteString(conn, "GET /64 HTTP/1.1\r\nHost: bench.example\r\n"+benchKeyHeader+": k\r\n\r\n")
 		response, err := http.ReadResponse(bufio.NewReader(conn), nil)
 		return err == nil && response.StatusCode == http.StatusOK && response.ContentLength == 64
 	}

@@ -82,10 +82,7 @@ func (f *releaseFigures) measureCluster(t *testing.T, build string, hasDefaults 
 	all.each(t, releaseKeys, write)
 	time.Sleep(releaseWarmUp)
 
-	var pids []int
-	for _, process := range slices.Concat(c.Members, c.Proxies, c.Nodes) {
-		pids = append(pids, process.PID())
-	}
+	pids := pidsOf(slices.Concat(c.Members, c.Proxies, c.Nodes))
 	usedBefore, began := cpuNanoseconds(pids), time.Now()
 	time.Sleep(releaseIdleFor)
 	used := cpuNanoseconds(pids) - usedBefore
@@ -123,16 +120,25 @@ func measureRequests(t *testing.T, builds []string, measured []releaseFigures) {
 		proxies[i].process, proxies[i].address, _ = startStead(t, build, at.plain)
 		awaitResponses(t, build, proxies[i].address)
 	}
-	for round := range releaseTurns * *releaseRounds {
-		for turn := range builds {
-			i := (turn + round) % len(builds)
+	for i, costs := range measureInTurns(t, proxies, releaseTurns**releaseRounds) {
+		measured[i].requests = costs
+	}
+}
+
+// measureInTurns returns, for each proxy and round, the microseconds of CPU time for a request.
+func measureInTurns(t *testing.T, proxies []running, rounds int) [][]float64 {
+	costs := make([][]float64, len(proxies))
+	for round := range rounds {
+		for turn := range proxies {
+			i := (turn + round) % len(proxies)
 			load := runLoad(t, headline.spec(proxies[i]))
 			if load.Errors > 0 {
-				t.Errorf("%s: %d requests have failed", builds[i], load.Errors)
+				t.Errorf("%s: %d requests have failed", proxies[i].name, load.Errors)
 			}
-			measured[i].requests = append(measured[i].requests, load.cpuEach())
+			costs[i] = append(costs[i], load.cpuEach())
 		}
 	}
+	return costs
 }
 
 func rangeOf(values []float64) string {
