@@ -187,7 +187,9 @@ func (r *servicesRun) shuffledFaults() (deck []func()) {
 			func() { shop.unharmedBy(r.t, func() { r.interrupt(o, "a node of mail", mail.Nodes[i]) }) },
 			func() { r.interrupt(o, "a proxy", proxy) },
 			func() { r.interrupt(o, "the leader", leader()) },
-			func() { r.interrupt(o, "the leader and a node of each service", leader(), shop.Nodes[i], mail.Nodes[i]) },
+			func() {
+				r.interrupt(o, "the leader and a node of each service", leader(), shop.Nodes[i], mail.Nodes[i])
+			},
 		)
 	}
 	r.random.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
