@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,7 +41,7 @@ const HashSipHash24 = "siphash-2-4"
 
 // Settings are the settings that all processes of a service share.
 //
-// Service, State, SlotBits, Hash and HashKey are fixed when the cluster is founded. While nodes hold slots, a change of Keys
+// Service, State, SlotBits, Groups, Hash and HashKey are fixed when the cluster is founded. While nodes hold slots, a change of Keys
 // or NoKey needs [SettingsPatch].Force if requests could have another key after it, and no longer find their state.
 type Settings struct {
 	Service  string   `json:"service"` // name of the service
@@ -71,6 +72,8 @@ type Settings struct {
 	Cache bool `json:"cache,omitempty"`
 	// Added says that the service is not the first of its cluster.
 	Added bool `json:"added,omitempty"`
+	// Groups is the number of groups into which the keys of requests are hashed, or 0.
+	Groups Groups `json:"groups,omitempty"`
 }
 
 // OnLastCopy says what happens to a slot whose last copy is lost.
@@ -95,7 +98,7 @@ func (s Settings) Equal(other Settings) bool {
 	}
 	return s.Service == other.Service && s.State == other.State && s.NoKey == other.NoKey &&
 		s.SlotBits == other.SlotBits && s.Replicas == other.Replicas &&
-		s.Hash == other.Hash && s.HashKey == other.HashKey &&
+		s.Hash == other.Hash && s.HashKey == other.HashKey && s.Groups == other.Groups &&
 		s.MinInSync == other.MinInSync && s.OnLastCopy == other.OnLastCopy && s.Direct == other.Direct && s.Balance == other.Balance &&
 		s.Added == other.Added && s.DiskMargin == other.DiskMargin && s.Cache == other.Cache && s.AutoReplicas == other.AutoReplicas && s.AutoMinInSync == other.AutoMinInSync
 }
@@ -118,7 +121,7 @@ func (s Settings) Validate() *Problem {
 	if s.Replicas < 1 || s.Replicas > ReplicasMax {
 		return NewProblem(CodeInvalid, "%d is not between 1 and %d", s.Replicas, ReplicasMax).InField("replicas")
 	}
-	if problem := s.validateReplication(); problem != nil {
+	if problem := cmp.Or(s.validateReplication(), s.validateGroups()); problem != nil {
 		return problem
 	}
 	if s.Direct != 0 && (s.Direct < DirectMin || s.Direct > DirectMax) {
@@ -233,6 +236,7 @@ type SettingsPatch struct {
 	Keys       []string    `json:"keys,omitempty"`
 	NoKey      *NoKey      `json:"no_key,omitempty"`
 	SlotBits   *int        `json:"slot_bits,omitempty"`
+	Groups     *Groups     `json:"groups,omitempty"`
 	Replicas   *int        `json:"replicas,omitempty"`
 	MinInSync  *int        `json:"min_in_sync,omitempty"`
 	OnLastCopy *OnLastCopy `json:"on_last_copy,omitempty"`

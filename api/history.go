@@ -140,6 +140,7 @@ type KeyMove struct {
 type KeyMoveList struct {
 	Key     string    `json:"key,omitempty"` // repeats the question, if the key is valid UTF-8
 	KeyHex  string    `json:"key_hex"`
+	Group   string    `json:"group,omitempty"` // as in a Location
 	Slot    Slot      `json:"slot"`
 	Primary NodeID    `json:"primary,omitempty"` // at present
 	Moves   []KeyMove `json:"moves"`

@@ -51,6 +51,8 @@ const (
 	ServicesLevel = 18
 	// FreshKeysLevel is the level from which on a service can have no-key=new, and the key rule json-prefix.
 	FreshKeysLevel = 18
+	// GroupsLevel is the level from which on a new cluster or service can have groups.
+	GroupsLevel = 18
 )
 
 // NextLevel says when a cluster gets a higher level by itself.

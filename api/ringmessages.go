@@ -190,7 +190,8 @@ type NodeShare struct {
 type Location struct {
 	Key      string         `json:"key,omitempty"` // if it is valid UTF-8
 	KeyHex   string         `json:"key_hex"`
-	Hash     string         `json:"hash"` // 16 hex digits
+	Group    string         `json:"group,omitempty"` // of the key, if the service has groups; the group then decides the slot
+	Hash     string         `json:"hash"`            // 16 hex digits
 	Slot     Slot           `json:"slot"`
 	Epoch    Epoch          `json:"epoch"`
 	Version  Version        `json:"version"`

@@ -53,7 +53,8 @@ type ServiceAdd struct {
 	State      State      `json:"state,omitempty"` // managed, or none with Stateless or Cache
 	Keys       []string   `json:"keys,omitempty"`  // KeysDefault, or url with Cache
 	NoKey      NoKey      `json:"no_key,omitempty"`
-	SlotBits   int        `json:"slot_bits,omitempty"`
+	SlotBits   int        `json:"slot_bits,omitempty"` // SlotBitsDefault, or the fewest for Groups
+	Groups     Groups     `json:"groups,omitempty"`
 	Replicas   int        `json:"replicas,omitempty"`    // by default, managed state has as many as there are nodes
 	MinInSync  int        `json:"min_in_sync,omitempty"` // by default 2 with three replicas, otherwise 1
 	OnLastCopy OnLastCopy `json:"on_last_copy,omitempty"`
@@ -63,7 +64,7 @@ type ServiceAdd struct {
 func (a ServiceAdd) Settings() (Settings, *Problem) {
 	s := Settings{
 		Service: a.Name, State: StateManaged, Keys: KeysDefault, NoKey: NoKeyReject, SlotBits: SlotBitsDefault, Hash: HashSipHash24,
-		Cache: a.Cache || a.Stateless,
+		Cache: a.Cache || a.Stateless, Groups: a.Groups,
 	}
 	switch {
 	case a.Stateless && (a.Cache || len(a.Keys) > 0 || cmp.Or(a.NoKey, NoKeyAny) != NoKeyAny || cmp.Or(a.State, StateNone) != StateNone):
@@ -72,6 +73,8 @@ func (a ServiceAdd) Settings() (Settings, *Problem) {
 		s.State, s.Keys, s.NoKey, s.SlotBits = StateNone, []string{}, NoKeyAny, SlotBitsMin
 	case a.Cache:
 		s.State, s.Keys = StateNone, []string{string(KeyFromURL)}
+	case a.Groups > 0:
+		s.SlotBits = a.Groups.SlotBits()
 	}
 	if len(a.Keys) > 0 {
 		s.Keys = a.Keys

@@ -106,7 +106,7 @@ func (x *delivery) route() error {
 	if !held {
 		return x.ring.Unassigned(slot)
 	}
-	x.key, x.slot, x.epoch, x.node = key, slot, epoch, node
+	x.key, x.slot, x.epoch, x.node = x.ring.View.Settings.Groups.Of(key), slot, epoch, node
 	if node.Status == ring.StatusDown || !x.transport.isReachable(node) {
 		return errGivenUp
 	}

@@ -19,6 +19,9 @@ func (v *View) Location(key []byte) api.Location {
 		Version:  v.Table.Version,
 		Replicas: []api.LocationNode{},
 	}
+	if groups := v.Settings.Groups; groups != 0 {
+		location.Group = groups.Name(int(slot))
+	}
 	if utf8.Valid(key) {
 		location.Key = string(key)
 	}

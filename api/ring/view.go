@@ -70,7 +70,7 @@ func newView(settings api.Settings, table *Table) (*View, error) {
 func (v *View) Hash(key []byte) uint64 { return v.hasher.Hash(key) }
 
 // Slot returns the slot of a sharding key.
-func (v *View) Slot(key []byte) Slot { return v.Table.Bits.SlotOf(v.hasher.Hash(key)) }
+func (v *View) Slot(key []byte) Slot { return v.hasher.Slot(v.Table.Bits, key) }
 
 // Locate returns the slot of a sharding key and the node that serves it. ok is false if the slot has no primary.
 func (v *View) Locate(key []byte) (slot Slot, epoch Epoch, primary Node, ok bool) {

@@ -60,7 +60,11 @@ func WithHostKey(view *ring.View, request *wire.Request, body []byte, cookie, ho
 		return explainKeyless(view.Settings.ForKeyless(), cookie, err)
 	}
 	found.Location = view.Location(key)
-	found.Why = fmt.Sprintf("%s names the key, its hash falls in slot %d of %d, ", by, found.Slot, view.Table.Bits.Slots()) + describe(found.Location)
+	falls := "its hash falls in"
+	if found.Group != "" {
+		falls = "its hash falls in " + found.Group + ", and that group has"
+	}
+	found.Why = fmt.Sprintf("%s names the key, %s slot %d of %d, ", by, falls, found.Slot, view.Table.Bits.Slots()) + describe(found.Location)
 	if view.Settings.Cache && len(found.Replicas) > 0 {
 		found.Why += "; another cache gets the request if that one fails or is swamped, or if the key is hot"
 	}

@@ -204,6 +204,8 @@ func checkFixed(patch api.SettingsPatch, current api.Settings) *api.Problem {
 		return fixed("state", *patch.State, current.State)
 	case patch.SlotBits != nil && *patch.SlotBits != current.SlotBits:
 		return fixed("slot_bits", *patch.SlotBits, current.SlotBits)
+	case patch.Groups != nil && *patch.Groups != current.Groups:
+		return fixed("groups", *patch.Groups, current.Groups).WithNext("move the data to a new service with stead export and stead import --split")
 	case patch.Replicas != nil && (*patch.Replicas < 1 || *patch.Replicas > api.ReplicasMax):
 		return api.NewProblem(api.CodeInvalid, "%d is not between 1 and %d", *patch.Replicas, api.ReplicasMax).InField("replicas")
 	case patch.Replicas != nil && patch.AutoReplicas, patch.MinInSync != nil && patch.AutoMinInSync:

@@ -67,7 +67,8 @@ func (g *pastRoutes) listMoves(w http.ResponseWriter, r *http.Request) error {
 	}
 	past, now := state.Past(), view.Location(key)
 	moves, more := past.Moves(key, before, limit)
-	list := api.KeyMoveList{Key: now.Key, KeyHex: now.KeyHex, Slot: now.Slot, Moves: moves, Rules: past.KeyRulesChanges(), HistoryReach: past.Reach()}
+	list := api.KeyMoveList{Key: now.Key, KeyHex: now.KeyHex, Group: now.Group, Slot: now.Slot, Moves: moves}
+	list.Rules, list.HistoryReach = past.KeyRulesChanges(), past.Reach()
 	if !slices.ContainsFunc(list.Rules, func(earlier api.KeyRulesChange) bool { return hintFor(earlier.Before, key) == nil }) {
 		list.Hint = hintFor(state.Settings.Keys, key)
 	}

@@ -18,6 +18,7 @@ type destination struct {
 	headers upstream.RouteHeaders
 	cache   cacheRoute
 	node    ring.Node
+	group   [api.GroupNameLengthMax]byte // holds headers.Key in a service with groups
 }
 
 // locate finds the slot and the node of a key in d.ring. With a nil key, any node will do. isSpreadable allows any copy of a hot key
@@ -37,6 +38,9 @@ func (d *destination) locate(key []byte, isSpreadable bool, now time.Time) *api.
 	slot, epoch, node, held := d.ring.View.Locate(key)
 	if !held && !isCache {
 		return d.ring.Unassigned(slot)
+	}
+	if groups := d.ring.View.Settings.Groups; groups != 0 {
+		key = groups.AppendName(d.group[:0], int(slot))
 	}
 	d.headers = upstream.RouteHeaders{Key: key, Slot: slot, Epoch: epoch}
 	if isCache {

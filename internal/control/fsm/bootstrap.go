@@ -46,6 +46,9 @@ func (c Bootstrap) apply(t *txn) *api.Problem {
 		return api.NewProblem(api.CodeUnsupported, "it needs level %d, the founding members support level %d", clusterinfo.DirectLevel, c.Level).
 			InField("direct")
 	}
+	if c.Settings.Groups != 0 && c.Level < api.GroupsLevel {
+		return api.NewProblem(api.CodeUnsupported, "it needs level %d, the founding members support level %d", api.GroupsLevel, c.Level).InField("groups")
+	}
 	if problem := ringstate.CheckKeysLevel(c.Settings.Keys, c.Settings.NoKey, max(c.Level, 1)); problem != nil {
 		return problem
 	}

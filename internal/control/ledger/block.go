@@ -18,22 +18,33 @@ const (
 	tailBytesMax = 1 << 10
 )
 
+// Hashing has the settings that decide, with the number of slots, which slot a key has.
+type Hashing struct {
+	HashKey string     `json:"hash_key"`
+	Groups  api.Groups `json:"groups,omitempty"`
+}
+
+// HashingOf returns that part of the settings.
+func HashingOf(settings api.Settings) Hashing {
+	return Hashing{HashKey: settings.HashKey, Groups: settings.Groups}
+}
+
 // Shape is what two tables must have in common for a step to lead from one to the other.
 type Shape struct {
-	HashKey  string    `json:"hash_key"`
+	Hashing
 	Bits     ring.Bits `json:"bits"`
 	Replicas int       `json:"replicas"`
 }
 
 // Hasher returns the hash function of the keys.
 func (s Shape) Hasher() (ring.Hasher, error) {
-	return ring.NewHasher(api.Settings{Hash: api.HashSipHash24, HashKey: s.HashKey})
+	return ring.NewHasher(api.Settings{Hash: api.HashSipHash24, HashKey: s.HashKey, Groups: s.Groups, SlotBits: int(s.Bits)})
 }
 
 // slotOf returns the slot that a key had.
 func (s Shape) slotOf(key []byte) ring.Slot {
 	hasher, _ := s.Hasher() // Track.Check has tried it
-	return s.Bits.SlotOf(hasher.Hash(key))
+	return hasher.Slot(s.Bits, key)
 }
 
 // block is a whole table, and the steps that followed it in the same generation.
@@ -47,14 +58,14 @@ type block struct {
 	Steps        steps  `json:"steps"`
 }
 
-func newBlock(point Point, hashKey string, table *ring.Table) *block {
+func newBlock(point Point, hashing Hashing, table *ring.Table) *block {
 	var w writer
 	w.number(uint64(len(table.Nodes)))
 	for _, node := range table.Nodes {
 		w.node(ring.Node{}, node)
 	}
 	w.indexes(table.Owners)
-	shape := Shape{HashKey: hashKey, Bits: table.Bits, Replicas: table.Replicas}
+	shape := Shape{Hashing: hashing, Bits: table.Bits, Replicas: table.Replicas}
 	return &block{Shape: shape, First: point, Last: point, Table: packed(w.data)}
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 )
 
-const hashKey = "0123456789abcdef0123456789abcdef"
+var hashing = Hashing{HashKey: "0123456789abcdef0123456789abcdef"}
 
 func pointOf(number uint64) Point {
 	return Point{Version: api.Version{Generation: 1, Number: number}, Time: 1000 * int64(number), Change: api.ChangeID(number / 3)}
@@ -21,10 +21,10 @@ func pointOf(number uint64) Point {
 // smallTrack has a table without nodes, a join, and a failure.
 func smallTrack() Track {
 	table := ring.NewTable("", 2, 1)
-	track := Track{}.Record(pointOf(1), hashKey, table)
+	track := Track{}.Record(pointOf(1), hashing, table)
 	table.Nodes = []ring.Node{{ID: "n1", Address: "a:1", Status: ring.StatusUp}}
 	table.Owners[1], table.Owners[3] = 0, 0
-	track = track.Record(pointOf(4), hashKey, table)
+	track = track.Record(pointOf(4), hashing, table)
 	down := ring.Node{ID: "n1", Address: "a:1", Status: ring.StatusDown}
 	return track.Append(Step{
 		Point: pointOf(5),
@@ -69,7 +69,7 @@ func TestTrackKeepsItsRings(t *testing.T) {
 	for i := range 200 {
 		table.Nodes = append(table.Nodes, ring.Node{ID: api.NodeID(fmt.Sprint("n", i)), Address: "a:1", Status: ring.StatusUp})
 	}
-	track := Track{}.Begin(pointOf(1), hashKey, table, 0)
+	track := Track{}.Begin(pointOf(1), hashing, table, 0)
 	kept, earlier := map[uint64]*ring.Table{}, map[string]Track{}
 	for number := uint64(2); number < 30_000; number++ {
 		row := Row{Slot: ring.Slot(random.IntN(256)), Replicas: []ring.NodeIndex{ring.NodeIndex(random.IntN(200)), ring.NoNode}}
@@ -128,7 +128,7 @@ func FuzzDecode(f *testing.F) {
 		if track := (Track{Blocks: []*block{&decoded}}); track.Check() == nil {
 			track.MoveAfter([]byte("key"), 0)
 			track.AtNumber(4)
-			track.Record(pointOf(9), hashKey, ring.NewTable("", 2, 1))
+			track.Record(pointOf(9), hashing, ring.NewTable("", 2, 1))
 		}
 		if shelf := (Shelf{Pages: []packed{packed(page)}}); shelf.Check() == nil {
 			shelf.Get(8)

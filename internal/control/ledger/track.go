@@ -22,8 +22,8 @@ func (t Track) IsEmpty() bool { return len(t.Blocks) == 0 }
 
 // Begin adds a ring that may have nothing in common with the one before. If unknownSince is not 0, the track does not know the rings from
 // that time to this one.
-func (t Track) Begin(point Point, hashKey string, table *ring.Table, unknownSince int64) Track {
-	begun := newBlock(point, hashKey, table)
+func (t Track) Begin(point Point, hashing Hashing, table *ring.Table, unknownSince int64) Track {
+	begun := newBlock(point, hashing, table)
 	begun.UnknownSince = unknownSince
 	return Track{Blocks: append(slices.Clip(t.Blocks), begun)}
 }
@@ -31,7 +31,7 @@ func (t Track) Begin(point Point, hashKey string, table *ring.Table, unknownSinc
 // Append adds a step of the same generation to a track that is not empty.
 func (t Track) Append(step Step) Track {
 	if last := t.last(); last.isFull() {
-		t = t.Begin(last.Last, last.HashKey, last.end().table, 0)
+		t = t.Begin(last.Last, last.Hashing, last.end().table, 0)
 	}
 	blocks := slices.Clone(t.Blocks)
 	blocks[len(blocks)-1] = t.last().with(step)
@@ -47,16 +47,16 @@ func (t Track) End(last Point) Track {
 }
 
 // Record adds a ring, unless the track has its version. It is slower than Append, because it has to find the step.
-func (t Track) Record(point Point, hashKey string, table *ring.Table) Track {
+func (t Track) Record(point Point, hashing Hashing, table *ring.Table) Track {
 	if t.IsEmpty() {
-		return t.Begin(point, hashKey, table, 0)
+		return t.Begin(point, hashing, table, 0)
 	}
-	last, shape := t.last(), Shape{HashKey: hashKey, Bits: table.Bits, Replicas: table.Replicas}
+	last, shape := t.last(), Shape{Hashing: hashing, Bits: table.Bits, Replicas: table.Replicas}
 	switch {
 	case point.Version.Number <= last.Last.Version.Number:
 		return t
 	case shape != last.Shape || point.Version.Generation != last.First.Version.Generation:
-		return t.Begin(point, hashKey, table, 0)
+		return t.Begin(point, hashing, table, 0)
 	default:
 		return t.Append(stepBetween(last.end().table, table, point))
 	}

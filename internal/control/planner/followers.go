@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/stead-io/stead/api"
@@ -22,7 +23,8 @@ func OrderFollowers(state *fsm.State) (command ringstate.Want, found bool) {
 		copy(rows[slot*replicas:], state.Slots.Wanted(ring.Slot(slot)))
 	}
 	isFree := func(slot ring.Slot) bool { return isAtRest(state, slot) }
-	if !ring.OrderFollowers(rows, replicas, servingNodes(state), isFree) {
+	inUse := cmp.Or(int(state.Settings.Groups), state.Slots.Count()) // the slots after those of groups are empty
+	if !ring.OrderFollowers(rows[:inUse*replicas], replicas, servingNodes(state), isFree) {
 		return command, false
 	}
 	return ringstate.Want{PlanBase: state.Ring().PlanBase(), Want: wanttable.Pack(rows)}, true

@@ -24,27 +24,38 @@ func assignManaged(state *fsm.State, rows []ring.NodeIndex, width int, changes [
 		}
 	}
 	var free []ring.Slot
-	var held []ring.NodeIndex
 	want := slices.Repeat([]ring.NodeIndex{ring.NoNode}, state.Slots.Count()*replicas)
 	for slot := range state.Slots.Count() {
-		row := rows[slot*width : (slot+1)*width]
-		copy(want[slot*replicas:(slot+1)*replicas], row)
+		copy(want[slot*replicas:(slot+1)*replicas], rows[slot*width:(slot+1)*width])
 		if !state.Slots.At(ring.Slot(slot)).Recovering() {
 			free = append(free, ring.Slot(slot))
-			held = append(held, row...)
 		}
 	}
-	var assigned []ring.NodeIndex
-	if copiesMore {
-		assigned = ring.Rebalance(held, replicas, all).Want
-	} else {
-		assigned = ring.Resize(held, width, replicas, all).Want
-	}
-	redistribute(held, width, assigned, replicas, pinned, available)
-	for i, slot := range free {
-		copy(want[int(slot)*replicas:], assigned[i*replicas:(i+1)*replicas])
+	for _, part := range splitAtGroups(free, state.Settings.Groups) {
+		var held, assigned []ring.NodeIndex
+		for _, slot := range part {
+			held = append(held, rows[int(slot)*width:][:width]...)
+		}
+		if copiesMore {
+			assigned = ring.Rebalance(held, replicas, all).Want
+		} else {
+			assigned = ring.Resize(held, width, replicas, all).Want
+		}
+		redistribute(held, width, assigned, replicas, pinned, available)
+		for i, slot := range part {
+			copy(want[int(slot)*replicas:], assigned[i*replicas:(i+1)*replicas])
+		}
 	}
 	return want
+}
+
+// splitAtGroups divides sorted slots into the parts of which each node gets its share: the slots of groups, and the others.
+func splitAtGroups(slots []ring.Slot, groups api.Groups) [][]ring.Slot {
+	end := slices.IndexFunc(slots, func(slot ring.Slot) bool { return int(slot) >= int(groups) })
+	if end <= 0 {
+		return [][]ring.Slot{slots}
+	}
+	return [][]ring.Slot{slots[:end], slots[end:]}
 }
 
 // redistribute changes want so that pinned nodes gain no places: available nodes get these instead. held has width nodes per

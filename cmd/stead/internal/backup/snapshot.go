@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"slices"
 	"bytes"
 	"context"
 	"crypto/sha256"
@@ -10,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"

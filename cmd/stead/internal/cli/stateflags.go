@@ -38,6 +38,7 @@ type StateFlags struct {
 	minInSync  numberOrAuto
 	onLastCopy string
 	Cache      bool
+	Groups     api.Groups
 }
 
 // Add adds the flags of `stead control` and `stead services add`.
@@ -55,12 +56,14 @@ func (f *StateFlags) AddKind(command *cobra.Command) {
 	flags.StringVar(&f.State, "state", string(api.StateManaged), "kind of state that the service keeps: managed, hooks or none")
 	flags.Var(&f.replicas, "replicas", "replicas of each slot; auto: as many as there are nodes, up to 3, or 1 if the state is not managed")
 	flags.BoolVar(&f.Cache, "cache", false, "the nodes are caches, so any node can serve any key; implies --state none and --keys url. Not the sidecar's --caches, which is for SQLite")
+	flags.IntVar((*int)(&f.Groups), "groups", 0, "with --per-key or --sqlite: hash the keys into this `number` of groups, each with one directory or database; 0: each key has its own")
 	CompleteWords(command, "state", string(api.StateManaged), string(api.StateHooks), string(api.StateNone))
 }
 
 // Read returns the flags as those of a new service. It leaves out a default of --state, which depends on other flags.
 func (f *StateFlags) Read(command *cobra.Command) (api.ServiceAdd, error) {
 	add := api.ServiceAdd{Cache: f.Cache, Replicas: int(f.replicas), MinInSync: int(f.minInSync), OnLastCopy: api.OnLastCopy(f.onLastCopy)}
+	add.Groups = f.Groups
 	if !command.Flags().Changed("state") {
 		return add, nil
 	}

@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,8 @@ type Config struct {
 	Slots    int
 	Keys     []string
 	NoKey    api.NoKey
+	// Groups is the number of groups of a new cluster, or 0.
+	Groups api.Groups
 	// Cache makes a new cluster one of caches.
 	Cache bool
 	// Service runs on the nodes, behind sidecars. Without it and Program, they are key-value nodes.
@@ -87,6 +90,10 @@ func (c Config) Validate() error {
 		return fmt.Errorf("state: the key-value nodes support managed and none, not %q; run your own service with --hooks -- COMMAND, or start its nodes yourself: --nodes 0", c.State)
 	case c.Replicas < 0 || c.Replicas > api.ReplicasMax || c.Replicas > 1 && c.State != api.StateManaged:
 		return fmt.Errorf("replicas: %d is not between 1 and %d; only state managed has more than 1", c.Replicas, api.ReplicasMax)
+	case c.Groups < 0 || int(c.Groups) > cmp.Or(c.Slots, api.GroupsMax):
+		return fmt.Errorf("groups: %d is not between 1 and %d, the number of slots", c.Groups, cmp.Or(c.Slots, api.GroupsMax))
+	case c.Groups > 0 && c.Nodes > 0 && c.Service.SQLite == "" && c.Service.PerKey == nil:
+		return errors.New("groups: they need --per-key or --sqlite, and the command of a service after --")
 	case c.Archive && (c.State != api.StateManaged || c.Nodes == 0):
 		return errors.New("archive: it needs nodes with state managed: key-value nodes, --sdk, --sqlite, --per-key or --memory-state")
 	case c.Service.exists():

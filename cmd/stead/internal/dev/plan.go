@@ -147,6 +147,9 @@ func arguments(config Config, s processSpec, members string) []string {
 		if config.Slots != 0 {
 			args = append(args, "--slots", fmt.Sprint(config.Slots))
 		}
+		if config.Groups != 0 {
+			args = append(args, "--groups", fmt.Sprint(config.Groups))
+		}
 		if config.NoKey != "" {
 			args = append(args, "--no-key", string(config.NoKey))
 		}

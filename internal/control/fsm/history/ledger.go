@@ -90,7 +90,7 @@ func (r *Recorder) WriteLedger(before, after Ring, hasSetSlots bool) (beginsGene
 	case l.Moves.IsEmpty():
 		*l = r.state.ledgerOfVersions(after.Table())
 	case r.info.Generation != r.before.info.Generation:
-		l.Moves = l.Moves.Begin(r.point(), r.info.Settings.HashKey, onlyPrimaries(after.Table()), r.unknownSince).Trim(LedgerLimits.Moves)
+		l.Moves = l.Moves.Begin(r.point(), ledger.HashingOf(r.info.Settings), onlyPrimaries(after.Table()), r.unknownSince).Trim(LedgerLimits.Moves)
 		beginsGeneration = true
 	case r.info.Number != r.before.info.Number:
 		l.recordStep(r.point(), r.state.versions.newest(), after)
@@ -132,9 +132,9 @@ func (r *Recorder) point() ledger.Point {
 func (r *Recorder) mark(before, after Ring) {
 	l, was := r.state.ledger, r.before.info
 	if was.Generation == r.info.Generation {
-		l.Marks = l.Marks.Record(ledger.Point{Version: was.Version(), Time: r.info.Clock}, was.Settings.HashKey, before.Table())
+		l.Marks = l.Marks.Record(ledger.Point{Version: was.Version(), Time: r.info.Clock}, ledger.HashingOf(was.Settings), before.Table())
 	}
-	l.Marks = l.Marks.Record(r.point(), r.info.Settings.HashKey, after.Table()).Trim(LedgerLimits.Marks)
+	l.Marks = l.Marks.Record(r.point(), ledger.HashingOf(r.info.Settings), after.Table()).Trim(LedgerLimits.Marks)
 }
 
 // isPeoplesMove reports whether the command has begun or ended a change with which people move slots.

@@ -29,7 +29,7 @@ func (v View) ledgerOfVersions(present *ring.Table) Ledger {
 		}
 		at.undo(record)
 	}
-	built.Moves = built.Moves.Begin(first, v.info.Settings.HashKey, onlyPrimaries(at.Table), 0)
+	built.Moves = built.Moves.Begin(first, ledger.HashingOf(v.info.Settings), onlyPrimaries(at.Table), 0)
 	plans := newPlansOfVersions(v, at.Table.Nodes)
 	for _, step := range slices.Backward(steps) {
 		plans.credit(step)

@@ -14,6 +14,7 @@ import (
 func (p *Past) Locate(key []byte, then PastRing) (api.Location, error) {
 	settings := p.state.info.Settings
 	settings.HashKey, settings.SlotBits, settings.Replicas = then.HashKey, int(then.Table.Bits), then.Table.Replicas
+	settings.Groups = then.Groups
 	view, err := ring.NewView(settings, then.Table)
 	if err != nil {
 		return api.Location{}, err

@@ -15,8 +15,8 @@ import (
 
 // PastRing is the ring at a point of the history, as far as it is still known. Its table has the version.
 type PastRing struct {
-	Table        *ring.Table
-	HashKey      string
+	Table *ring.Table
+	ledger.Hashing
 	HasEpochs    bool // otherwise they are 0
 	HasFollowers bool // otherwise the table has one replica
 	// Settings lack the hash key. They are nil if they are no longer known.
@@ -82,7 +82,7 @@ func (p *Past) ringAt(version api.Version) (PastRing, *api.Problem) {
 		return PastRing{}, api.NewProblem(api.CodeVersionUnknown, "the ring is in generation %d", s.info.Generation)
 	case isOfGeneration && version.Number >= s.OldestVersion().Number:
 		at, problem := s.At(version.Number, p.table)
-		return PastRing{Table: at.Table, HashKey: s.info.Settings.HashKey, HasEpochs: true, HasFollowers: true, Settings: p.settingsAt(version.Number)}, problem
+		return PastRing{Table: at.Table, Hashing: ledger.HashingOf(s.info.Settings), HasEpochs: true, HasFollowers: true, Settings: p.settingsAt(version.Number)}, problem
 	}
 	return p.ringOfLedger(version)
 }
@@ -107,7 +107,7 @@ func (p *Past) ringOfLedger(version api.Version) (PastRing, *api.Problem) {
 	}
 	found.Table.Cluster = p.state.info.Cluster
 	found.Table.Version = api.Version{Generation: found.Version.Generation, Number: version.Number}
-	return PastRing{Table: found.Table, HashKey: found.HashKey, HasFollowers: hasFollowers, Settings: p.settingsAt(version.Number)}, nil
+	return PastRing{Table: found.Table, Hashing: found.Hashing, HasFollowers: hasFollowers, Settings: p.settingsAt(version.Number)}, nil
 }
 
 func describeVersion(version api.Version) string {

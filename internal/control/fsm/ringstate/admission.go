@@ -42,7 +42,7 @@ func (a Admission) Check(r api.Registration) *api.Problem {
 			return problem
 		}
 	}
-	if problem := cmp.Or(a.checkStateKind(r), a.tenants.CheckRegistration(r), a.checkCache(r)); problem != nil {
+	if problem := cmp.Or(a.checkStateKind(r), a.tenants.CheckRegistration(r), a.checkCache(r), a.info.Settings.Groups.CheckKind(r.Kind())); problem != nil {
 		return problem
 	}
 	if r.Cluster != "" && r.Cluster != a.info.Cluster {

@@ -1,6 +1,7 @@
 package ringstate
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -94,7 +95,7 @@ func (c SetKind) apply(t *Txn) *api.Problem {
 }
 
 func (c SetKind) check(nodes *Nodes, settings api.Settings) *api.Problem {
-	if problem := c.Kind.Validate(); problem != nil {
+	if problem := cmp.Or(c.Kind.Validate(), settings.Groups.CheckKind(c.Kind)); problem != nil {
 		return problem
 	}
 	if c.Kind == api.KindRooms { // members of the last release refuse it, and all must apply a command alike

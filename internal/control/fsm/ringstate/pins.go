@@ -135,7 +135,10 @@ func (p *Placement) pin(t *Txn, asked api.Pin) *api.Problem {
 	if err != nil || hashErr != nil {
 		return api.NewProblem(api.CodeBadKey, "cannot find the slot of key %s", api.Truncate(asked.Key))
 	}
-	added := Pin{Pin: asked, Slot: ring.Bits(t.info.Settings.SlotBits).SlotOf(hasher.Hash(key)), Change: t.state.history.NewestChange() + 1}
+	if problem := t.info.Settings.Groups.Check(key); problem != nil {
+		return problem
+	}
+	added := Pin{Pin: asked, Slot: hasher.Slot(ring.Bits(t.info.Settings.SlotBits), key), Change: t.state.history.NewestChange() + 1}
 	for _, other := range p.Pins {
 		if other.Slot == added.Slot && other.Node != added.Node && other.Key != added.Key {
 			return api.NewProblem(api.CodeConflict, "key %s is in the same slot, %d, and is pinned to %s", other.Key, other.Slot, other.Node).

@@ -13,7 +13,7 @@ import (
 // Route is what the guard has found out about a request.
 type Route struct {
 	Key   []byte // the sharding key
-	Hash  uint64 // of the key; its highest bits are the slot
+	Hash  uint64 // of the key; its highest bits are the slot, unless the key is a group
 	Slot  api.Slot
 	Epoch api.Epoch // of the slot while this node serves the request
 }
@@ -60,6 +60,13 @@ func readRoute(r *http.Request, view *ring.View, keyBuffer []byte) (Route, *api.
 	}
 	route := Route{Key: key, Hash: view.Hash(key)}
 	route.Slot = view.Table.Bits.SlotOf(route.Hash)
+	if groups := view.Settings.Groups; groups != 0 {
+		if !groups.Has(key) {
+			return Route{}, badKey("the service has the setting groups, so %s must name the key's group, %s", api.HeaderKey, groups.Of(key)).
+				WithNext("upgrade the proxy or the client library that has sent the request")
+		}
+		route.Slot = view.Slot(key)
+	}
 	slot, stamped, problem := readNumber(header, api.HeaderSlot)
 	if problem != nil {
 		return Route{}, problem

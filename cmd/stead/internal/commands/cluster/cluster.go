@@ -53,6 +53,9 @@ func showCluster(s *connection.Session, _ []string) error {
 		facts.Add("replicas", fmt.Sprintf("%s, of which writes need %s in sync",
 			cli.FormatAuto(settings.Replicas, settings.AutoReplicas), cli.FormatAuto(max(1, settings.MinInSync), settings.AutoMinInSync)))
 	}
+	if groups := settings.Groups; groups != 0 {
+		facts.Add("groups", fmt.Sprintf("%d, %s to %s", groups, groups.Name(0), groups.Name(int(groups)-1)))
+	}
 	if settings.Balance != "" {
 		facts.Add("balance", settings.Balance)
 	}

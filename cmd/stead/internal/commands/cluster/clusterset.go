@@ -41,7 +41,7 @@ func clusterSetCommand(o *connection.Flags) *cobra.Command {
   level=N, hold or auto         the level rises by itself a day after an upgrade of all processes. N raises it at once; hold keeps it,
                                 so that you can go back to the earlier release, until you set auto
 
-service, state and slots are fixed when the cluster is founded. While nodes hold slots, a change of keys, or of no-key
+service, state, slots and groups are fixed when the cluster is founded. While nodes hold slots, a change of keys, or of no-key
 from sticky to another value, needs --force: requests would no longer find their state. To add rules after the others
 needs no --force if no-key is reject.
 
@@ -142,6 +142,12 @@ func setSetting(patch *api.SettingsPatch, name, value string) (err error) {
 		if patch.SlotBits, err = cli.SlotBits(value); err != nil {
 			return exit.Usage("slots: %w", err)
 		}
+	case "groups":
+		groups, err := strconv.Atoi(value)
+		if err != nil {
+			return exit.Usage("groups: %q is not a number", value)
+		}
+		patch.Groups = new(api.Groups(groups))
 	case "replicas":
 		patch.Replicas, patch.AutoReplicas, err = numberUnlessAuto(name, value)
 	case "min-in-sync":
@@ -167,7 +173,7 @@ func setSetting(patch *api.SettingsPatch, name, value string) (err error) {
 			return exit.Usage("level is a number, hold or auto, not %q", value)
 		}
 	default:
-		return exit.Usage("%q is none of routes, service, state, keys, no-key, slots, replicas, min-in-sync, on-last-copy, balance, direct, disk-margin, cache, kind, level", name)
+		return exit.Usage("%q is none of routes, service, state, keys, no-key, slots, groups, replicas, min-in-sync, on-last-copy, balance, direct, disk-margin, cache, kind, level", name)
 	}
 	return err
 }

@@ -75,7 +75,7 @@ var devFlagGroups = []cli.FlagGroup{
 	service.SQLiteFlagGroup,
 	{Title: "Flags for state in memory, and for hooks", Names: "memory-state warm-replicas hooks assume-empty"},
 	service.RoomsFlagGroup,
-	{Title: "Flags for the cluster", Names: "nodes proxies members replicas slots state cache no-key ports"},
+	{Title: "Flags for the cluster", Names: "nodes proxies members replicas slots groups state cache no-key ports"},
 }
 
 // Command returns stead dev.
@@ -96,6 +96,9 @@ func Command() *cobra.Command {
 		RunE: func(command *cobra.Command, args []string) error {
 			if err := flags.readService(command, args); err != nil {
 				return err
+			}
+			if flags.state.Groups > 0 && !command.Flags().Changed("slots") {
+				flags.slots.Bits = flags.state.Groups.SlotBits()
 			}
 			return runDev(command, flags)
 		},
@@ -160,7 +163,7 @@ func devConfig(flags devFlags, stderr io.Writer) (dev.Config, error) {
 	if flags.ports != portsDefault && flags.ports != portsFree {
 		return config, exit.Usage("--ports is default or free, not %q", flags.ports)
 	}
-	config.Slots = 1 << flags.slots.Bits
+	config.Slots, config.Groups = 1<<flags.slots.Bits, flags.state.Groups
 	config.FreePorts = flags.ports == portsFree
 	if _, err := daemon.NewLogger(io.Discard, config.LogLevel, daemon.LogText); err != nil {
 		return config, err

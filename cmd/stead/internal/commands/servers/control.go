@@ -33,7 +33,7 @@ type controlFlags struct {
 
 var controlFlagGroups = []cli.FlagGroup{
 	{Title: "Usual flags", Names: "name data-dir listen raft-listen join expect tls-dir"},
-	{Title: "Settings of a new cluster", Names: "keys no-key state cache replicas slots service min-in-sync on-last-copy"},
+	{Title: "Settings of a new cluster", Names: "keys no-key state cache replicas slots groups service min-in-sync on-last-copy"},
 	daemon.SecurityFlagGroup,
 	{Title: "Flags for the network", Names: "advertise raft-advertise node-cidr member-round-trip"},
 	{Title: "Flags for nodes and members that join or fail", Names: "plan-delay replace-after replace-last-after evict-share evict-window member-dead-after"},
@@ -54,7 +54,7 @@ func ControlCommand() *cobra.Command {
 settings. A member that has data finds the others without these flags.
 
 The settings are for a new cluster; an existing one keeps its own. They are: --service, --state, --cache, --keys,
---no-key, --slots, --replicas, --min-in-sync and --on-last-copy.`,
+--no-key, --slots, --groups, --replicas, --min-in-sync and --on-last-copy.`,
 		Example: `  stead control --name c1 --data-dir /var/lib/stead
   stead control --name c1 --data-dir c1 --listen 10.0.0.1:7400 --raft-listen 10.0.0.1:7401 \
     --join 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400 --expect 3 \
@@ -90,7 +90,7 @@ func (f *controlFlags) add(command *cobra.Command) {
 	f.state.Add(command)
 	flags.StringSliceVar(&config.Settings.Keys, "keys", config.Settings.Keys, "key `rules`: where a request has its key, tried in order")
 	flags.StringVar(&f.noKey, "no-key", string(config.Settings.NoKey), "what to do with requests without a key: reject, any (send to any node), new (generate a key) or sticky (also store it in a cookie)")
-	flags.Var(&f.slots, "slots", "number of slots, a power of two from 256 to 65536")
+	flags.Var(&f.slots, "slots", "number of slots, a power of two from 256 to 65536; with --groups, by default the fewest that suffice")
 	flags.StringSliceVar(&f.nodeCIDRs, "node-cidr", nil, "`networks` in which the addresses of nodes must be; by default all are allowed")
 	flags.Float64Var(&config.EvictShare, "evict-share", config.EvictShare, "maximum share of nodes whose slots are moved because they are down, within --evict-window")
 	flags.DurationVar(&config.EvictWindow, "evict-window", config.EvictWindow, "time for --evict-share")
@@ -154,7 +154,10 @@ func (f *controlFlags) settings(command *cobra.Command) (api.Settings, error) {
 	if err != nil {
 		return api.Settings{}, err
 	}
-	add.Name, add.SlotBits = f.config.Settings.Service, f.slots.Bits
+	add.Name = f.config.Settings.Service
+	if command.Flags().Changed("slots") {
+		add.SlotBits = f.slots.Bits
+	}
 	settings, _ := add.Settings() // only Stateless can contradict other fields
 	settings.NoKey = api.NoKey(f.noKey)
 	if command.Flags().Changed("keys") {

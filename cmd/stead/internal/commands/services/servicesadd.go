@@ -69,7 +69,7 @@ func AddFlags(command *cobra.Command) func(name string) (api.ServiceAdd, error) 
 	f.state.Add(command)
 	flags.StringSliceVar(&f.keys, "keys", api.KeysDefault, "key `rules`: where a request has its key, tried in order")
 	flags.StringVar(&f.noKey, "no-key", string(api.NoKeyReject), "what to do with requests without a key: reject, any, new or sticky")
-	flags.Var(&f.slots, "slots", "number of slots, a power of two from 256 to 65536")
+	flags.Var(&f.slots, "slots", "number of slots, a power of two from 256 to 65536; with --groups, by default the fewest that suffice")
 	cli.OmitVariables(flags) // those of the members describe the first service
 	cli.CompleteWords(command, "no-key", string(api.NoKeyReject), string(api.NoKeyAny), string(api.NoKeyNew), string(api.NoKeySticky))
 	return func(name string) (api.ServiceAdd, error) { return f.read(command, name) }
