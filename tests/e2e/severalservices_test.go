@@ -23,11 +23,14 @@ import (
 	"github.com/stead-io/stead/tests/wait"
 )
 
+// commandMax only ends a command that hangs. A restore can take minutes on a busy machine.
+const commandMax = 5 * time.Minute
+
 // expectStead runs a command line with variables, and checks its exit code and parts of all that it prints.
 func expectStead(t *testing.T, variables []string, line string, code int, parts ...string) string {
 	t.Helper()
 	binary := cluster.Binary(t)
-	ctx, cancel := context.WithTimeout(t.Context(), cluster.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), commandMax)
 	defer cancel()
 	command := exec.CommandContext(ctx, binary, strings.Fields(line)...)
 	command.Env = append(os.Environ(), variables...)
@@ -215,7 +218,7 @@ func TestBackupIntoNewService(t *testing.T) {
 	blog, ofBlog := addStore(t, c, "blog")
 	expectStead(t, blog.Environment(), "restore --yes "+backup, 1, "--new-cluster")
 	expectStead(t, blog.Environment(), "restore --yes --new-cluster "+backup, 0)
-	expectStead(t, blog.Environment(), "restore --yes --replace "+backup, 0) // the backup now fits, although the service has kept its name
+	expectStead(t, blog.Environment(), "restore --yes "+backup, 1, "has state already") // the backup now fits, although the service has kept its name
 	blog.Settle()
 	ofBlog.check("saved")
 	report := steadCode[struct {

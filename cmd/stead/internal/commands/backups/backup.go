@@ -29,6 +29,7 @@ If the directory has an interrupted backup, the command begins anew, and replace
 
 The directory has one file per slot, manifest.json with the epoch and the last log record of each, and a snapshot of
 the control plane. That is all that stead restore --new-cluster needs. Keep it secret: it contains the cluster's hash key.
+A backup has one service: the one that --service names, or else the first.
 
   NNNNN.state     the state of slot NNNNN, in the service's own format
   snapshot        the service's part of the control plane's state
