@@ -3,15 +3,19 @@ package dataplane
 import (
 	"bufio"
 	"io"
+	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/dataplane/internal/nodehealth"
 	"github.com/stead-io/stead/internal/http/upstream"
+	"github.com/stead-io/stead/internal/testkit/authority"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -155,4 +159,24 @@ func TestPurgeStaysInItsService(t *testing.T) {
 	if response.StatusCode != 200 || mainPurges.Load() != 0 || pagesPurges.Load() != 1 {
 		t.Errorf("got %s after %d and %d purges", body, mainPurges.Load(), pagesPurges.Load())
 	}
+}
+
+// TestNodeCertificateHoldsForOneService: all services list the same node, whose certificate is of the shop.
+func TestNodeCertificateHoldsForOneService(t *testing.T) {
+	t.Parallel()
+	ca := authority.New(t)
+	listener, err := ca.Security(transport.RoleNode, "shop/n1").Listen("127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	node := &httptest.Server{Listener: listener, Config: &http.Server{Handler: http.NotFoundHandler(), ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0)}}
+	node.Start()
+	t.Cleanup(node.Close)
+	list := func(s *fakeService) { s.setRing(t, nil, up("n1", listener.Addr().String())) }
+	cluster := newFakeCluster(1000)
+	list(cluster.fakeService)
+	cluster.add("shop", list, "shop.test")
+	cluster.add("other", list, "other.test")
+	proxy := startWith(t, cluster, func(c *Config) { c.Security = ca.Security(transport.RoleProxy, "p1") })
+	expectVisits(t, proxy, "shop.test/", "404 page not found\n", "other.test/", "owner_down", "a.test/", "owner_down")
 }
