@@ -13,7 +13,7 @@ import (
 
 const runningUnits = `systemctl show --property Id,InvocationID stead-control stead-proxy stead-program@m1`
 
-// TestSeveralServices adds the services of docs/operating/install.md to a cluster, and takes a machine and a service away again.
+// TestSeveralServices adds the services of docs/operating/install.md to a cluster, and takes machines and a service away again.
 func TestSeveralServices(t *testing.T) {
 	debian := debianRoot(t)
 	if _, err := exec.LookPath("nft"); err != nil {
@@ -55,6 +55,7 @@ func TestSeveralServices(t *testing.T) {
 	l.machines[2].run(t, "ls -d /var/lib/stead/removed-*/program-notes-m3 && test ! -e /etc/stead/services && ! nft list table inet stead")
 	t.Run("a table is gone", func(t *testing.T) { l.endsService(t, tables[strings.Index(tables, "[services.assets]"):]) })
 	t.Run("only added services", l.endsFirstNodes)
+	t.Run("a lost majority", l.recoversServices)
 	t.Run("by hand", l.runsServiceByHand)
 }
 
@@ -118,6 +119,14 @@ func (l *laptop) endsFirstNodes(t *testing.T) {
 	l.run(t, `[ "$(curl -sS -H 'Host: ann.notes.example.com' http://10.0.0.1/)" = hello ]`)
 }
 
+func (l *laptop) recoversServices(t *testing.T) {
+	l.machines[1].destroy(t)
+	l.edit(t, `m2 = "root@10.0.0.2"`, "")
+	l.edit(t, `, "10.0.0.2:6081"`, "")
+	l.apply(t, "without m2, which is lost", "--recover", "--yes")
+	l.run(t, `[ "$(curl -sS -H 'Host: ann.notes.example.com' http://10.0.0.1/)" = hello ] && [ "$(curl -sS -H 'Host: example.com' http://10.0.0.1/)" = page ]`)
+}
+
 // runsServiceByHand follows docs/systemd/service.conf.
 func (l *laptop) runsServiceByHand(t *testing.T) {
 	m, dropIn := l.machines[0], strings.ReplaceAll(readFile(t, "../../docs/systemd/service.conf"), "notes", "kv")
@@ -129,6 +138,6 @@ func (l *laptop) runsServiceByHand(t *testing.T) {
 		install -m 640 -g stead_kv kv/* /etc/stead/services/kv/
 		install -D -m 644 service.conf -t /etc/systemd/system/stead-node@kv-1.service.d/
 		systemctl daemon-reload && systemctl start stead-node@kv-1`)
-	l.await(t, `curl -sSf -X PUT -d one http://10.0.0.2/kv/a && [ "$(curl -sS http://10.0.0.1/kv/a)" = one ]`)
+	l.await(t, `curl -sSf -X PUT -d one http://10.0.0.1/kv/a && [ "$(curl -sS http://10.0.0.1/kv/a)" = one ]`)
 	m.run(t, `[ "$(stat --format '%U %a' /var/lib/stead/node-kv-1)" = 'stead_kv 700' ]`)
 }

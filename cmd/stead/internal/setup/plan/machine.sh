@@ -263,6 +263,11 @@ probe() { retry stead setup probe "$@"; }
 # A node that has gone down meanwhile may need its restart to come back.
 may_restart() { stead nodes --consistency linearizable | grep -q "^$1 .* down " || probe replicas "$2"; }
 
+dismiss_proxy() {
+	listed=$(retry stead proxies --consistency linearizable)
+	! echo "$listed" | grep -q "^$1 .* down " || stead proxies dismiss "$1"
+}
+
 try_bucket() { stead setup probe bucket "$@"; }
 
 try_empty_bucket() {

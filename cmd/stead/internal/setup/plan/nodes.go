@@ -24,6 +24,16 @@ func (p *planner) removeLost() {
 	}
 }
 
+// dismissLostProxies follows the update of the members. In a service without state, each drain would wait for such a proxy's last requests.
+func (p *planner) dismissLostProxies() {
+	if !slices.ContainsFunc(p.services, func(service *planner) bool { return service.in.Cluster.Settings.State == api.StateNone }) {
+		return
+	}
+	for _, m := range filter(p.in.Leaving, func(name string) bool { return p.in.Facts[name] == nil }) {
+		p.quorum.order(m.Name+": dismiss the lost proxy", p.quorum.ask("dismiss_proxy", m.Name))
+	}
+}
+
 func (p *planner) node(m spec.Machine) process {
 	unit := p.in.nodeUnit(m)
 	return process{

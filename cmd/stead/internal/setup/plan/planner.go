@@ -96,6 +96,7 @@ func (p *planner) converge() {
 	p.installer.renewCertificates()
 	p.removeLost()
 	p.quorum.updateMembers()
+	p.dismissLostProxies()
 	p.retireDropped()
 	p.installer.filterPorts()
 	p.convergeNodes(p.updateProxies)

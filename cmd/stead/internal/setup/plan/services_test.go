@@ -157,7 +157,7 @@ func TestMachineLeavesAllServices(t *testing.T) {
 		}
 	}
 	f(false, "  m1: move all", "  m1: remove the node", "notes: m1: move all", "notes: m1: remove the node", "m1: stop the proxy", "m1: remove the member")
-	f(true, "  m1: remove the lost node", "notes: m1: remove the lost node", "m1: remove the lost member")
+	f(true, "  m1: remove the lost node", "notes: m1: remove the lost node", "m1: remove the lost member", "m1: dismiss the lost proxy")
 }
 
 func TestServicesNeedTheirLevel(t *testing.T) {
