@@ -30,6 +30,7 @@ func (p *planner) dismissLostProxies() {
 		return
 	}
 	for _, m := range filter(p.in.Leaving, func(name string) bool { return p.in.Facts[name] == nil }) {
+		p.plan.Removes = true
 		p.quorum.order(m.Name+": dismiss the lost proxy", p.quorum.ask("dismiss_proxy", m.Name))
 	}
 }
