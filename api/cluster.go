@@ -70,6 +70,8 @@ type Settings struct {
 	DiskMargin bool `json:"disk_margin,omitempty"`
 	// Cache says that any node can serve any key, and that the ring only says which node is best. It is only for mode none.
 	Cache bool `json:"cache,omitempty"`
+	// Sessions routes each request to the node that has its session, in place of the key rules. It is only for mode none.
+	Sessions Sessions `json:"sessions,omitempty"`
 	// Added says that the service is not the first of its cluster.
 	Added bool `json:"added,omitempty"`
 	// Groups is the number of groups into which the keys of requests are hashed, or 0.
@@ -97,7 +99,7 @@ func (s Settings) Equal(other Settings) bool {
 		}
 	}
 	return s.Service == other.Service && s.State == other.State && s.NoKey == other.NoKey &&
-		s.SlotBits == other.SlotBits && s.Replicas == other.Replicas &&
+		s.Sessions == other.Sessions && s.SlotBits == other.SlotBits && s.Replicas == other.Replicas &&
 		s.Hash == other.Hash && s.HashKey == other.HashKey && s.Groups == other.Groups &&
 		s.MinInSync == other.MinInSync && s.OnLastCopy == other.OnLastCopy && s.Direct == other.Direct && s.Balance == other.Balance &&
 		s.Added == other.Added && s.DiskMargin == other.DiskMargin && s.Cache == other.Cache && s.AutoReplicas == other.AutoReplicas && s.AutoMinInSync == other.AutoMinInSync
@@ -121,7 +123,7 @@ func (s Settings) Validate() *Problem {
 	if s.Replicas < 1 || s.Replicas > ReplicasMax {
 		return NewProblem(CodeInvalid, "%d is not between 1 and %d", s.Replicas, ReplicasMax).InField("replicas")
 	}
-	if problem := cmp.Or(s.validateReplication(), s.validateGroups()); problem != nil {
+	if problem := cmp.Or(s.validateReplication(), s.validateGroups(), s.validateSessions()); problem != nil {
 		return problem
 	}
 	if s.Direct != 0 && (s.Direct < DirectMin || s.Direct > DirectMax) {
@@ -133,8 +135,8 @@ func (s Settings) Validate() *Problem {
 	if err := validateHex("hash key", s.HashKey); err != nil {
 		return NewProblem(CodeInvalid, "the hash key is not 32 lower-case hex digits").InField("hash_key")
 	}
-	if len(s.Keys) == 0 && !s.IsStateless() {
-		return NewProblem(CodeInvalid, "1 to %d key rules are needed, not 0; only a stateless service has none", KeyRulesMax).InField("keys")
+	if len(s.Keys) == 0 && !s.IsStateless() && !s.HasSessions() {
+		return NewProblem(CodeInvalid, "1 to %d key rules are needed, not 0; only a stateless service and one with sessions have none", KeyRulesMax).InField("keys")
 	}
 	if !s.Cache && s.hasRule(KeyFromJSONPrefix) {
 		return NewProblem(CodeInvalid, "a %s rule is only for caches, because different requests share its key", KeyFromJSONPrefix).InField("keys")
@@ -195,11 +197,13 @@ func (s Settings) KeyRules() ([]KeyRule, *Problem) {
 }
 
 // MovesKeys compares the settings with the next ones. If a request could have another key with those, it returns the name
-// of the setting that is the reason, keys or no_key. It returns "" if every request that has a key keeps it. That is the
+// of the setting that is the reason: sessions, keys or no_key. It returns "" if every request that has a key keeps it. That is the
 // case if rules are only added after the others, and requests to which none of the others applies are rejected so far, or get a new key.
 func (s Settings) MovesKeys(next Settings) string {
 	added := (s.NoKey == NoKeyReject || s.NoKey == NoKeyNew) && len(next.Keys) > len(s.Keys) && slices.Equal(next.Keys[:len(s.Keys)], s.Keys)
 	switch {
+	case s.HasSessions() && next.Sessions != s.Sessions:
+		return "sessions"
 	case !added && !slices.Equal(next.Keys, s.Keys):
 		return "keys"
 	case s.NoKey == NoKeySticky && next.NoKey != NoKeySticky:
@@ -233,7 +237,8 @@ func ValidateKeyRules(rules []string) *Problem {
 type SettingsPatch struct {
 	Service    *string     `json:"service,omitempty"`
 	State      *State      `json:"state,omitempty"`
-	Keys       []string    `json:"keys,omitempty"`
+	Keys       []string    `json:"keys,omitzero"`      // an empty list ends the former rules of a service with sessions
+	Sessions   *Sessions   `json:"sessions,omitempty"` // SessionsOff returns to the key rules
 	NoKey      *NoKey      `json:"no_key,omitempty"`
 	SlotBits   *int        `json:"slot_bits,omitempty"`
 	Groups     *Groups     `json:"groups,omitempty"`
@@ -247,7 +252,7 @@ type SettingsPatch struct {
 	Kind       *Kind       `json:"kind,omitempty"`       // of service that new nodes must have
 	Level      *int        `json:"level,omitempty"`      // a higher cluster level, after an upgrade of all members
 	HoldLevel  *bool       `json:"hold_level,omitempty"` // true: the level does not rise by itself, so that you can go back to the earlier release
-	Force      bool        `json:"force,omitempty"`      // change Keys, NoKey or Kind even if requests no longer find their state
+	Force      bool        `json:"force,omitempty"`      // change Keys, NoKey, Sessions or Kind even if requests no longer find their state
 
 	// Routes replace those of the service; an empty list leaves it none. Change them on their own.
 	Routes *[]string `json:"routes,omitempty"`

@@ -53,7 +53,7 @@ func TestSettingsEqual(t *testing.T) {
 	full := validSettings()
 	full.MinInSync, full.OnLastCopy, full.Direct, full.Balance = 1, api.OnLastCopyWait, api.DirectMin, api.BalanceLoad
 	full.DiskMargin, full.Cache, full.AutoReplicas, full.AutoMinInSync, full.Added = true, true, true, true, true
-	full.Groups = 8
+	full.Groups, full.Sessions = 8, "cookie"
 	raw, err := json.Marshal(full)
 	if err != nil {
 		t.Fatal(err)

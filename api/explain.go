@@ -18,5 +18,14 @@ type Explanation struct {
 
 	Rule string `json:"rule"` // the rule that found the key; empty if there is no key and the cluster accepts such requests
 	Location
-	Why string `json:"why"`
+	// Session is set in place of the key if the request has the tag of a session.
+	Session *ExplainedSession `json:"session,omitempty"`
+	Why     string            `json:"why"`
+}
+
+// ExplainedSession is the session of a request.
+type ExplainedSession struct {
+	Tag  string        `json:"tag"`
+	ID   string        `json:"id,omitempty"`   // as the server gets it; missing for a cookie
+	Node *LocationNode `json:"node,omitempty"` // missing if no node of the ring has the tag
 }

@@ -88,6 +88,8 @@ const (
 	CodeNoRing             Code = "no_ring"
 	CodeSlotUnassigned     Code = "slot_unassigned"
 	CodeSlotMoving         Code = "slot_moving"
+	CodeSessionGone        Code = "session_gone"
+	CodeSessionUnknown     Code = "session_unknown"
 	CodeOwnerDown          Code = "owner_down"
 	CodeOwnerFailed        Code = "owner_failed"
 	CodeOwnerTimeout       Code = "owner_timeout"
@@ -234,6 +236,8 @@ var Codes = map[Code]CodeInfo{
 	CodeNoRing:             {503, true, "the proxy or node has not received a ring yet"},
 	CodeSlotUnassigned:     {503, true, "no node holds the slot of this key yet"},
 	CodeSlotMoving:         {503, true, "the slot is moving to another node; nothing of the request was applied"},
+	CodeSessionGone:        {404, false, "the node of this session is gone; begin a new session"},
+	CodeSessionUnknown:     {503, true, "the proxy does not know the node of this session, and its ring may be out of date; the request was not sent"},
 	CodeOwnerDown:          {503, true, "the node that has the key's state is down; the request was not sent"},
 	CodeOwnerFailed:        {502, false, "the node's response was incomplete, invalid or missing; the request may have been applied"},
 	CodeExpired:            {421, true, "the request reached the node after its deadline; it had no effect"},

@@ -23,6 +23,11 @@ type ProxyBeat struct {
 	// InFlight has the number of requests at each node that is draining or down in the proxy's ring, in mode none. Of more than LinksMax
 	// such nodes, it leaves out those without requests first.
 	InFlight map[NodeID]int64 `json:"in_flight,omitempty"`
+	// Quiet has the time since the proxy last had a request or stream at each node of InFlight, or since it started. Only a service
+	// with sessions has it, and there InFlight also counts tunnels.
+	Quiet map[NodeID]Duration `json:"quiet,omitempty"`
+	// Strays is missing unless the service's own ids reach other nodes than those that issued them.
+	Strays *StraySessions `json:"strays,omitempty"`
 	// Traffic is in one beat every TrafficInterval.
 	Traffic *TrafficReport `json:"traffic,omitempty"`
 	// Domains says which listed hosts the proxy routes by.
@@ -47,20 +52,23 @@ type ProxyBeat struct {
 
 // ServiceBeat is what a proxy reports about one added service. The fields are as in [ProxyBeat].
 type ServiceBeat struct {
-	Cluster  ClusterID        `json:"cluster"` // the service's id; the leader ignores a report with another one
-	Version  Version          `json:"version"`
-	Nack     string           `json:"nack,omitempty"`
-	Troubles []NodeErrors     `json:"troubles,omitempty"`
-	Checks   *LinkChecks      `json:"checks,omitempty"`
-	InFlight map[NodeID]int64 `json:"in_flight,omitempty"`
-	Traffic  *TrafficReport   `json:"traffic,omitempty"`
-	Domains  *ProxyDomains    `json:"domains,omitempty"`
+	Cluster  ClusterID           `json:"cluster"` // the service's id; the leader ignores a report with another one
+	Version  Version             `json:"version"`
+	Nack     string              `json:"nack,omitempty"`
+	Troubles []NodeErrors        `json:"troubles,omitempty"`
+	Checks   *LinkChecks         `json:"checks,omitempty"`
+	InFlight map[NodeID]int64    `json:"in_flight,omitempty"`
+	Quiet    map[NodeID]Duration `json:"quiet,omitempty"`
+	Strays   *StraySessions      `json:"strays,omitempty"`
+	Traffic  *TrafficReport      `json:"traffic,omitempty"`
+	Domains  *ProxyDomains       `json:"domains,omitempty"`
 }
 
 // With returns the beat as the leader of an added service takes it.
 func (b ProxyBeat) With(of ServiceBeat) ProxyBeat {
 	b.Version, b.Nack, b.Troubles, b.Checks = of.Version, of.Nack, of.Troubles, of.Checks
 	b.InFlight, b.Traffic, b.Domains, b.Services = of.InFlight, of.Traffic, of.Domains, nil
+	b.Quiet, b.Strays = of.Quiet, of.Strays
 	return b
 }
 
@@ -163,6 +171,10 @@ type Proxy struct {
 	Certificate CertificateValidity `json:"certificate,omitzero"`
 	// InFlight is from its last beat: the number of its requests at each node that is draining or down in its ring, in mode none.
 	InFlight map[NodeID]int64 `json:"in_flight,omitempty"`
+	// Quiet is from its last beat: for how long it has not used each of those nodes, in a service with sessions.
+	Quiet map[NodeID]Duration `json:"quiet,omitempty"`
+	// Strays is from its last beat.
+	Strays *StraySessions `json:"strays,omitempty"`
 	// Troubles is from its last beat; empty if the proxy is down.
 	Troubles []NodeErrors `json:"troubles,omitempty"`
 }

@@ -22,6 +22,9 @@ type RingNode struct {
 	Status  string `json:"status"` // up, suspect, down, draining
 	// CacheEpoch is the value of Stead-Cache-Epoch, in a cluster of caches from level 18 on. The digest does not cover it.
 	CacheEpoch Epoch `json:"cache_epoch,omitempty"`
+	// Weight and Resets are set only in a service with sessions. Resets says that on_down is reset. The digest covers neither.
+	Weight int  `json:"weight,omitempty"`
+	Resets bool `json:"resets,omitempty"`
 }
 
 // RingDelta is the difference between two versions of the ring.

@@ -50,8 +50,9 @@ type ServiceAdd struct {
 	// Stateless says that the service has no keys: any node can serve any request.
 	Stateless  bool       `json:"stateless,omitempty"`
 	Cache      bool       `json:"cache,omitempty"`
-	State      State      `json:"state,omitempty"` // managed, or none with Stateless or Cache
-	Keys       []string   `json:"keys,omitempty"`  // KeysDefault, or url with Cache
+	Sessions   Sessions   `json:"sessions,omitempty"` // in place of Keys and NoKey
+	State      State      `json:"state,omitempty"`    // managed, or none with Stateless, Cache or Sessions
+	Keys       []string   `json:"keys,omitempty"`     // KeysDefault, or url with Cache
 	NoKey      NoKey      `json:"no_key,omitempty"`
 	SlotBits   int        `json:"slot_bits,omitempty"` // SlotBitsDefault, or the fewest for Groups
 	Groups     Groups     `json:"groups,omitempty"`
@@ -64,11 +65,15 @@ type ServiceAdd struct {
 func (a ServiceAdd) Settings() (Settings, *Problem) {
 	s := Settings{
 		Service: a.Name, State: StateManaged, Keys: KeysDefault, NoKey: NoKeyReject, SlotBits: SlotBitsDefault, Hash: HashSipHash24,
-		Cache: a.Cache || a.Stateless, Groups: a.Groups,
+		Cache: a.Cache || a.Stateless, Groups: a.Groups, Sessions: a.Sessions.Stored(),
 	}
 	switch {
 	case a.Stateless && (a.Cache || len(a.Keys) > 0 || cmp.Or(a.NoKey, NoKeyAny) != NoKeyAny || cmp.Or(a.State, StateNone) != StateNone):
 		return s, NewProblem(CodeInvalid, "a stateless service has no keys and no state, and is no cache").InField("stateless")
+	case s.HasSessions() && (len(a.Keys) > 0 || cmp.Or(a.NoKey, NoKeyAny) != NoKeyAny):
+		return s, NewProblem(CodeInvalid, "sessions take the place of key rules: leave out keys and no-key").InField("sessions")
+	case s.HasSessions():
+		s.State, s.Keys, s.NoKey = StateNone, []string{}, NoKeyAny
 	case a.Stateless:
 		s.State, s.Keys, s.NoKey, s.SlotBits = StateNone, []string{}, NoKeyAny, SlotBitsMin
 	case a.Cache:
@@ -88,7 +93,7 @@ func (a ServiceAdd) Settings() (Settings, *Problem) {
 	if a.OnLastCopy != OnLastCopyWait {
 		s.OnLastCopy = a.OnLastCopy
 	}
-	return s.WithoutNodes(), nil
+	return s.WithoutNodes(), s.validateSessions()
 }
 
 // IsStateless reports whether the service has no keys. Its nodes then count as caches that hold nothing.
@@ -104,6 +109,7 @@ type Service struct {
 	State     State     `json:"state,omitempty"`
 	Cache     bool      `json:"cache,omitempty"`
 	Stateless bool      `json:"stateless,omitempty"`
+	Sessions  Sessions  `json:"sessions,omitempty"`
 	Nodes     NodeCount `json:"nodes"`
 }
 

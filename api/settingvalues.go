@@ -26,7 +26,7 @@ func (s Settings) Values() map[string]string {
 		values["direct"] = fmt.Sprint(s.Direct)
 	}
 	if s.State == StateNone {
-		values["cache"] = onOrOff[s.Cache]
+		values["cache"], values["sessions"] = onOrOff[s.Cache], string(s.Sessions.OrOff())
 		return values
 	}
 	values["balance"], values["on-last-copy"] = string(cmp.Or(s.Balance, BalanceCount)), string(cmp.Or(s.OnLastCopy, OnLastCopyWait))

@@ -1,6 +1,10 @@
 package dataplane
 
-import "testing"
+import (
+	"slices"
+	"testing"
+	"time"
+)
 
 // TestRequestsAllocateNothing checks that requests on the hot path reuse all buffers and state. Beats and other tasks
 // allocate much less than once per request.
@@ -30,6 +34,28 @@ func BenchmarkRequest(b *testing.B) {
 			for b.Loop() {
 				path.send()
 			}
+		})
+	}
+}
+
+// BenchmarkSessionBesideKey reports the median time of a request with a session, divided by that of one with a key. The two take turns, so that
+// other work on the machine slows both. `make bench-session-cost` runs it.
+func BenchmarkSessionBesideKey(b *testing.B) {
+	for _, pair := range sessionCases() {
+		b.Run(pair.bySession.name, func(b *testing.B) {
+			paths := [...]*hotPath{pair.bySession.open(b), pair.byKey.open(b)}
+			var times [len(paths)][]time.Duration
+			for b.Loop() {
+				for i, path := range paths {
+					began := time.Now()
+					path.send()
+					times[i] = append(times[i], time.Since(began))
+				}
+			}
+			median := func(i int) float64 { return float64(slices.Sorted(slices.Values(times[i]))[len(times[i])/2]) }
+			b.ReportMetric(median(0)/median(1), "session/key")
+			b.ReportMetric(median(1), "ns/key")
+			b.ReportMetric(testing.AllocsPerRun(1000, paths[0].send), "allocs/session")
 		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -24,6 +25,9 @@ type hotPathCase struct {
 	edit    func(*Config)
 	direct  int64 // setting of the cluster
 	added   int   // services besides the first. The last one gets the request
+
+	sessions api.Sessions // setting of the cluster
+	issued   string       // a header line of the response
 }
 
 const typicalFields = "Host: example.com\r\nUser-Agent: test/1.0\r\nAccept: */*\r\nX-Shard-Key: tenant-1234\r\n"
@@ -50,7 +54,28 @@ func hotPathCases() (all []hotPathCase) {
 		f("GET, in a trace", "GET /some/path HTTP/1.1\r\n"+typicalFields+sampledTrace+"tracestate: a=1\r\n\r\n", 64, plain)
 		f("GET, not recorded", get, 64, func(c *Config) { c.Tracing.Collector, c.Tracing.Sample = "http://127.0.0.1:1", 0 })
 	}
+	for _, pair := range sessionCases() {
+		all = append(all, pair.bySession)
+	}
 	return all
+}
+
+// sessionPair is the same request with a session, and with a key in its place.
+type sessionPair struct{ bySession, byKey hotPathCase }
+
+func sessionCases() (pairs []sessionPair) {
+	const id = "0f8fad5b-d9cb-469f-a165-70867728950e"
+	f := func(setting api.Sessions, request, tagged, issued string) {
+		byKey := hotPathCase{name: "sessions=" + string(setting), size: 64, edit: defaults, issued: issued}
+		bySession := byKey
+		request += "Host: example.com\r\nUser-Agent: test/1.0\r\nAccept: */*\r\n\r\n"
+		byKey.request, bySession.request, bySession.sessions = strings.Replace(request, "ID", id, 1), strings.Replace(request, "ID", tagged, 1), setting
+		pairs = append(pairs, sessionPair{bySession, byKey})
+	}
+	f("header:X-Shard-Key", "GET /mcp HTTP/1.1\r\nX-Shard-Key: ID\r\n", tagOf("n1")+"~"+id, "X-Shard-Key: "+id+"\r\n")
+	f("location:/kv/", "GET /kv/ID HTTP/1.1\r\n", tagOf("n1")+"~"+id, "")
+	f("cookie", "GET / HTTP/1.1\r\nCookie: theme=dark; stead-session=ID\r\n", tagOf("n1"), "")
+	return pairs
 }
 
 // hotPath is a client's connection to a proxy with one node. Client and node allocate nothing, so that all allocations
@@ -86,9 +111,11 @@ func (l hotPathCase) open(t testing.TB) *hotPath {
 
 func (l hotPathCase) control(t testing.TB) control {
 	t.Helper()
-	address := startHotPathNode(t, l.size)
+	address := startHotPathNode(t, l.size, l.issued)
 	if l.added == 0 {
-		return newFakeControl(directRing(t, address, func(s *api.Settings) { s.Direct = l.direct }))
+		return newFakeControl(directRing(t, address, func(s *api.Settings) {
+			s.Direct, s.Sessions, s.Keys = l.direct, l.sessions, append(slices.Clip(s.Keys), "cookie:stead-session")
+		}))
 	}
 	return manyServices(t, l.added, up("n1", address))
 }
@@ -138,14 +165,15 @@ func (p *hotPath) muxed() uint64 {
 }
 
 // startHotPathNode starts a node that responds to all requests with size bytes. It speaks HTTP/1.1 and stead-mux.
-func startHotPathNode(t testing.TB, size int) (address string) {
+func startHotPathNode(t testing.TB, size int, lines ...string) (address string) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = listener.Close() })
-	head := "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nDate: Mon, 02 Jan 2006 15:04:05 GMT\r\nContent-Length: " + strconv.Itoa(size) + "\r\n\r\n"
+	head := "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nDate: Mon, 02 Jan 2006 15:04:05 GMT\r\nContent-Length: " + strconv.Itoa(size) + "\r\n"
+	head += strings.Join(lines, "") + "\r\n"
 	node := hotPathNode{head: []byte(head), body: bytes.Repeat([]byte("y"), size)}
 	go func() {
 		for {

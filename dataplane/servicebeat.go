@@ -44,6 +44,7 @@ func (s *service) describe(now time.Time) api.ServiceBeat {
 	}
 	if ring := s.routes.Ring(); ring != nil && s.hosts.Table() != nil {
 		beat.Version, beat.InFlight = ring.Version(), s.inFlightAtLeaving(ring)
+		s.handler.DescribeSessions(&beat, ring, now)
 	}
 	return beat
 }

@@ -118,7 +118,7 @@ var purePackages = []string{
 	"internal/control/fsm", "internal/control/planner", "internal/control/liveness", "controlplane/internal/membership", "controlplane/internal/traffic", "cmd/stead/internal/simulate",
 	"internal/control/fsm/clusterinfo", "internal/control/fsm/sharedlist", "internal/control/fsm/wanttable", "internal/control/fsm/history",
 	"internal/control/fsm/ringstate", "internal/control/fsm/archives", "internal/control/fsm/tenants",
-	"internal/control/balance", "internal/control/cuts", "internal/lifecheck", "internal/margin",
+	"internal/control/balance", "internal/control/cuts", "internal/lifecheck", "internal/margin", "internal/sessions",
 	"cmd/stead/internal/nodesync/decide", "cmd/stead/internal/setup/spec", "cmd/stead/internal/setup/plan", "nodesvc/internal/state/keydir/verdict",
 	"nodesvc/internal/hosting/network/reach", "nodesvc/internal/hosting/perkey/decide",
 }

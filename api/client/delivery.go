@@ -53,6 +53,8 @@ type delivery struct {
 
 var errSticky = api.NewProblem(api.CodeNoKey, "the request has no key, and only a proxy gives out keys: configure one")
 
+var errSessions = api.NewProblem(api.CodeNoKey, "the service has the setting sessions, and only a proxy routes by sessions: configure one")
+
 var errGivenUp = errors.New("the node cannot be reached")
 
 // deliver sends the request until a node has responded, or it fails. Problems are those that a proxy responds with.
@@ -77,6 +79,8 @@ func (x *delivery) deliver() (*http.Response, error) {
 		}
 	}
 	switch {
+	case errors.Is(err, errSessions):
+		return x.sendToProxy(errSessions)
 	case errors.Is(err, errGivenUp):
 		return x.sendToProxy(api.NewProblem(api.CodeOwnerDown, "node %s is %s in ring %s and could not be reached", x.node.ID, x.node.Status, x.ring.Version()))
 	case (errors.Is(err, shardkey.ErrNoKey) || errors.Is(err, shardkey.ErrNoAlarmsKey)) && x.ring.View.Settings.NoKey == api.NoKeySticky:
@@ -88,6 +92,9 @@ func (x *delivery) deliver() (*http.Response, error) {
 // route finds key, slot and node by the current ring.
 func (x *delivery) route() error {
 	x.ring = x.transport.routes.Ring()
+	if x.ring.View.Settings.HasSessions() {
+		return errSessions
+	}
 	key, err := x.findKey()
 	if errors.Is(err, shardkey.ErrNoKey) {
 		switch x.ring.View.Settings.ForKeyless() {

@@ -32,7 +32,7 @@ func wireNodes(nodes []Node) []api.RingNode {
 
 // wireNode returns a node in its JSON form. For an unused index, only the index is set.
 func wireNode(index NodeIndex, node Node) api.RingNode {
-	wire := api.RingNode{Index: int(index), ID: node.ID, Address: node.Address, CacheEpoch: node.CacheEpoch}
+	wire := api.RingNode{Index: int(index), ID: node.ID, Address: node.Address, CacheEpoch: node.CacheEpoch, Weight: int(node.Weight), Resets: node.Resets}
 	if node.ID != "" {
 		wire.Status = node.Status.String()
 	}
@@ -134,6 +134,9 @@ func readNode(wire api.RingNode) (NodeIndex, Node, error) {
 	if wire.Index < 0 || wire.Index >= int(NoNode) {
 		return NoNode, Node{}, invalid("node index %d is out of range", wire.Index)
 	}
+	if wire.Weight < 0 || wire.Weight > api.WeightMax {
+		return NoNode, Node{}, invalid("node %d: weight %d is out of range", wire.Index, wire.Weight)
+	}
 	index := NodeIndex(wire.Index)
 	if wire.ID == "" {
 		if wire.Address != "" || wire.Status != "" {
@@ -143,7 +146,7 @@ func readNode(wire api.RingNode) (NodeIndex, Node, error) {
 	}
 	for status, name := range statusNames {
 		if name == wire.Status {
-			return index, Node{ID: wire.ID, Address: wire.Address, Status: status, CacheEpoch: wire.CacheEpoch}, nil
+			return index, Node{ID: wire.ID, Address: wire.Address, Status: status, CacheEpoch: wire.CacheEpoch, Weight: uint16(wire.Weight), Resets: wire.Resets}, nil
 		}
 	}
 	return NoNode, Node{}, invalid("node %d: status %q is not known", index, api.Truncate(wire.Status))

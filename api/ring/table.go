@@ -55,8 +55,10 @@ type Node struct {
 	ID      api.NodeID
 	Address string
 	Status  Status
-	// CacheEpoch is as in [api.RingNode]. It is no part of the table's binary form.
-	CacheEpoch Epoch `json:",omitempty"`
+	// Resets, Weight and CacheEpoch are as in [api.RingNode]. They are no part of the table's binary form.
+	Resets     bool   `json:",omitempty"`
+	Weight     uint16 `json:",omitempty"`
+	CacheEpoch Epoch  `json:",omitempty"`
 }
 
 // Table is one version of the ring: the nodes of each slot. A table in a [View] must not be modified, so that it can be read

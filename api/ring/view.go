@@ -25,7 +25,14 @@ const (
 // viewHead is the JSON in the binary form.
 type viewHead struct {
 	api.Settings
-	CacheEpochs []Epoch `json:"cache_epochs,omitempty"` // by NodeIndex, up to the last node that has one
+	CacheEpochs  []Epoch       `json:"cache_epochs,omitempty"`  // by NodeIndex, up to the last node that has one
+	SessionNodes []sessionNode `json:"session_nodes,omitempty"` // by NodeIndex, in a service with sessions
+}
+
+// sessionNode is what a service with sessions adds to a node.
+type sessionNode struct {
+	Weight uint16 `json:"weight,omitempty"`
+	Resets bool   `json:"resets,omitempty"`
 }
 
 // View is a version of the ring together with the cluster's settings. It is immutable and safe for concurrent use. Create it
@@ -86,6 +93,9 @@ func (v *View) Encode() []byte {
 		if node.CacheEpoch != 0 {
 			head.CacheEpochs = append(append(head.CacheEpochs, make([]Epoch, i-len(head.CacheEpochs))...), node.CacheEpoch)
 		}
+		if v.Settings.HasSessions() {
+			head.SessionNodes = append(head.SessionNodes, sessionNode{Weight: node.Weight, Resets: node.Resets})
+		}
 	}
 	settings, err := json.Marshal(head)
 	if err != nil {
@@ -137,6 +147,11 @@ func decodeView(raw []byte) (*View, error) {
 	for i, epoch := range head.CacheEpochs {
 		if i < len(table.Nodes) && table.Nodes[i].ID != "" {
 			table.Nodes[i].CacheEpoch = epoch
+		}
+	}
+	for i, node := range head.SessionNodes {
+		if i < len(table.Nodes) && table.Nodes[i].ID != "" {
+			table.Nodes[i].Weight, table.Nodes[i].Resets = node.Weight, node.Resets
 		}
 	}
 	return newView(head.Settings, table)

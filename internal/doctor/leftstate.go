@@ -46,7 +46,7 @@ func askLeftState(ctx context.Context, asker Asker, facts *Facts) {
 // changesThatLeftState returns the recent changes that may have taken slots from nodes with on_down wait. Only operators can.
 func changesThatLeftState(f *Facts) (changes []api.Change) {
 	waits := func(node api.Node) bool { return node.OnDown == api.OnDownWait }
-	if f.Cluster.Settings.State != api.StateNone || f.Nodes == nil || !slices.ContainsFunc(f.Nodes.Nodes, waits) {
+	if f.Cluster.Settings.State != api.StateNone || f.Cluster.Settings.HasSessions() || f.Nodes == nil || !slices.ContainsFunc(f.Nodes.Nodes, waits) {
 		return nil
 	}
 	for _, change := range f.Changes {

@@ -104,7 +104,7 @@ func checkRing(f *Facts, r *report) {
 	}
 	isLending := slices.ContainsFunc(f.Nodes.Nodes, func(node api.Node) bool { return node.Lent > 0 })
 	mayBeUneven := isLending || anyDown(f) || anyBrokenLinks(f) || slotsWait(f) || slotsInUse(f) > 0 || slices.ContainsFunc(f.Nodes.Nodes, isUnsteady)
-	if skew > skewMax && !mayBeUneven {
+	if skew > skewMax && !mayBeUneven && !f.Cluster.Settings.HasSessions() {
 		// The node has more than [skewMax] times its share. Stead also gives a node with a small disk less than its share, because moves
 		// fill at most 80 % of the space that a node can use for slots.
 		r.warn(rebalanceAdvice(f), "%s holds %d slots, %.2f times its share by weight", worst.ID, worst.Slots, skew)
@@ -207,6 +207,8 @@ func checkNodes(f *Facts, r *report) {
 			r.add(levelOf(node), reconnectAdvice(f), "%s is down although it runs: the leader gets no beats from it", name)
 		case lacksOwnBeats(f, node):
 			reportMissingBeats(f, r, node)
+		case node.Status == api.NodeDown && f.Cluster.Settings.HasSessions() && node.OnDown == api.OnDownWait && !node.Draining:
+			r.fail(unlessCutOff(f, "start it again; or, to end its sessions: stead nodes remove --force "+name), "%s is down: its sessions get 503", name)
 		case node.Status == api.NodeDown && node.Slots > 0:
 			do := unlessCutOff(f, "start it again; or, if its state may be lost: "+evictCommand(f, name))
 			r.fail(do, "%s is down and holds %d slots: requests for their keys get 503", name, node.Slots)
@@ -218,7 +220,7 @@ func checkNodes(f *Facts, r *report) {
 			suspect = append(suspect, name)
 		case hasBrokenLinks(node): // a rebalance would not help
 		case node.Unsteady || node.Lent > 0 || loads[node.ID].Alone || loads[node.ID].Placed < 0: // it may lack slots on purpose
-		case node.Slots == 0 && !node.Draining && (node.Store == nil || node.Store.Full == ""):
+		case node.Slots == 0 && !node.Draining && !f.Cluster.Settings.HasSessions() && (node.Store == nil || node.Store.Full == ""):
 			empty = append(empty, name)
 		}
 	}

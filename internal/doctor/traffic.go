@@ -14,6 +14,7 @@ const timeoutsToFail = 3
 
 // checkTraffic: no node responds with errors or hangs, no node or proxy keeps pausing, and no key is too heavy.
 func checkTraffic(f *Facts, r *report) {
+	reportStraySessions(f, r)
 	traffic := f.Traffic
 	if traffic == nil {
 		r.ok("not known: there is no leader")

@@ -4,6 +4,7 @@ package explain
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -33,11 +34,24 @@ func WithHostKey(view *ring.View, request *wire.Request, body []byte, cookie, ho
 	if view.Settings.Cache && api.IsPurge(string(request.Method)) {
 		return api.Explanation{Why: "in a cluster of caches, a " + string(request.Method) + " goes to every node that is not down"}, nil
 	}
-	headers := headFields(request.Fields)
 	listed, _ := api.DecodeKey(hostKey)
-	key, rule, err := shardkey.Extract(rules[:len(view.Settings.Keys)], &shardkey.Request{
-		Target: request.Target, Headers: headers, Length: request.Length, Body: body, HostKey: listed,
-	})
+	keyed := &shardkey.Request{Target: request.Target, Headers: headFields(request.Fields), Length: request.Length, Body: body, HostKey: listed}
+	if !view.Settings.HasSessions() {
+		return explainKey(view, rules, request, keyed, cookie)
+	}
+	session, err := explainSession(view, rules[:len(view.Settings.Keys)], request, keyed, cookie)
+	if session != nil || err != nil {
+		return *cmp.Or(session, &found), err
+	}
+	found, err = explainKey(view, rules, request, keyed, cookie)
+	found.Why = "the request has no tag, so the former rules apply: " + found.Why
+	return found, err
+}
+
+// explainKey explains a request by the key rules, which include the sticky cookie.
+func explainKey(view *ring.View, rules []api.KeyRule, request *wire.Request, keyed *shardkey.Request, cookie string) (found api.Explanation, _ error) {
+	headers := headFields(request.Fields)
+	key, rule, err := shardkey.Extract(rules[:len(view.Settings.Keys)], keyed)
 	by := fmt.Sprintf("rule %d of %d", rule+1, len(rules))
 	switch {
 	case rule == shardkey.RuleOfHost:

@@ -16,6 +16,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/sessions"
 )
 
 // Ring is a ring, prepared for routing requests by it. It is immutable.
@@ -23,6 +24,10 @@ type Ring struct {
 	View *ring.View
 	// Rules are the cluster's own key rules. The cookie of no-key=sticky has none here: see shardkey.StickyKey.
 	Rules []api.KeyRule
+	// Sessions is nil unless the service has that setting. Rules are then its former ones.
+	Sessions *sessions.Table
+	// Masks find what logs must hide: keys, and the ids of sessions.
+	Masks []api.KeyRule
 	// Up are the nodes that are up: requests without a key can go to any of them.
 	Up []ring.Node
 	// Since is when this proxy applied the ring.
@@ -152,12 +157,13 @@ func (h *RingHolder) newRing(view *ring.View) (*Ring, error) {
 	if len(h.expected) > 0 && !slices.Equal(api.StoredKeyRules(h.expected, keys), keys) {
 		return nil, fmt.Errorf("%w: the cluster has %q, this proxy was started with %q", ErrOtherRules, keys, h.expected)
 	}
-	rules, problem := view.Settings.KeyRules()
-	if problem != nil {
+	rules, ofRules := view.Settings.KeyRules()
+	tags, ofSessions := sessions.NewTable(view)
+	if problem := cmp.Or(ofRules, ofSessions); problem != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnknownRules, problem)
 	}
 	superseded := make(chan struct{})
-	next := &Ring{View: view, Rules: rules[:len(keys)], Superseded: superseded, superseded: superseded}
+	next := &Ring{View: view, Rules: rules[:len(keys)], Sessions: tags, Masks: tags.Masks(rules[:len(keys)]), Superseded: superseded, superseded: superseded}
 	for _, node := range view.Table.Nodes {
 		if node.ID != "" && node.Status == ring.StatusUp {
 			next.Up = append(next.Up, node)

@@ -23,6 +23,20 @@ func StickyCookie(configured string, service api.Settings) string {
 // Quotes around a key are not part of it. If the client sends several keys, the first one counts, and differ is true.
 // Browsers do that if cookies of one name have different domains or paths, always in the same order.
 func StickyKey(cookie string, headers Headers) (key []byte, differ bool) {
+	EachCookie(cookie, headers, func(value []byte) {
+		switch {
+		case !isCookieKey(value):
+		case key == nil:
+			key = value
+		default:
+			differ = differ || !bytes.Equal(key, value)
+		}
+	})
+	return key, differ
+}
+
+// EachCookie calls a function with each value that a request has for a cookie, without quotes.
+func EachCookie(cookie string, headers Headers, do func(value []byte)) {
 	for i := range headers.Len() {
 		name, list := headers.At(i)
 		if !wire.EqualFold(name, "Cookie") {
@@ -31,21 +45,11 @@ func StickyKey(cookie string, headers Headers) (key []byte, differ bool) {
 		for more := true; more; {
 			var pair []byte
 			pair, list, more = bytes.Cut(list, []byte{';'})
-			name, value, _ := bytes.Cut(pair, []byte{'='})
-			if string(wire.TrimSpace(name)) != cookie {
-				continue
-			}
-			value = unquoteCookie(wire.TrimSpace(value))
-			switch {
-			case !isCookieKey(value):
-			case key == nil:
-				key = value
-			default:
-				differ = differ || !bytes.Equal(key, value)
+			if name, value, _ := bytes.Cut(pair, []byte{'='}); string(wire.TrimSpace(name)) == cookie {
+				do(unquoteCookie(wire.TrimSpace(value)))
 			}
 		}
 	}
-	return key, differ
 }
 
 // unquoteCookie removes the quotes that may surround a cookie's value (RFC 6265, section 4.1.1).

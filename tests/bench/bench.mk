@@ -4,7 +4,7 @@ BENCHTIME ?= 200ms
 BENCHCOUNT ?= 3
 
 .PHONY: bench bench-alarms bench-jobs bench-usage bench-restore bench-peers bench-proxy bench-proxy-latency bench-request
-.PHONY: bench-stream bench-tcp
+.PHONY: bench-session-cost bench-stream bench-tcp
 
 bench: ## the benchmarks of the ring and the control plane, about four minutes; docs/benchmarks.md lists the others
 	@go test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) -count $(BENCHCOUNT) ./api/ring
@@ -45,6 +45,7 @@ bench-beside: TEST := TestBesideNginx ## PocketBase and DokuWiki for each key, b
 bench-upload: TEST := TestUpload ## uploads of 1 MB to 1 GB, alone and beside small requests: the program alone, Stead, the last release, and SeaweedFS if it is installed
 bench-http2: TEST := TestHTTP2Uploads ## uploads in HTTP/2 beside HTTP/1.1 at 100 ms, and the memory of 1,000 connections with stalled uploads, some minutes: root on Linux
 bench-sessions: TEST := TestSessions ## bytes that nodes write while session files come and go, and while they are idle, beside the last release: about an hour
+bench-own-sessions: TEST := TestOwnSessions ## MCP, tus and Express behind two proxies and two HAProxies, through a join, weights, a drain and a restart: some minutes
 bench-sizing: TEST := TestSizing ## memory, disk and CPU of a node for 100, 1,000 and 10,000 tenants of PocketBase: some minutes, and 20 GB of disk
 bench-sleeping: TEST := TestPerKeySleeping ## 1,000, 10,000 and 100,000 sleeping keys with a program for each
 bench-deploy: TEST := TestDeploy ## a start and a request with and without a release; deploys of 100 MB to 100,000 sleeping keys
@@ -95,6 +96,9 @@ bench-tcp: ## the TCP port beside HAProxy in mode tcp: CPU for new connections, 
 
 bench-request: ## one request through the proxy, to nodes of HTTP/1.1 and by stead-mux: time and allocations
 	@go test -run '^$$' -bench '^BenchmarkRequest$$' -benchmem -benchtime $(BENCHTIME) -count $(BENCHCOUNT) ./dataplane
+
+bench-session-cost: ## one request with a session through the proxy, beside one with a key
+	@go test -run '^$$' -bench '^BenchmarkSessionBesideKey$$' -benchtime 20000x -count $(BENCHCOUNT) ./dataplane
 
 bench-stream: ## 10 GB (STREAM_BYTES) up and down through a proxy, by mux and HTTP/1.1: what memory it takes
 	@STREAM_BYTES=$${STREAM_BYTES:-10000000000} go test -count=1 -v -timeout 60m -run '^TestConstantMemory$$' ./dataplane

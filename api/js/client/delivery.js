@@ -29,6 +29,9 @@ const deadlineMax = 60_000 // how long a node may still begin to handle a reques
 /** Thrown if the node cannot be reached from here. */
 const unreachable = new Error('the node cannot be reached')
 
+/** Thrown if the service is routed by sessions, and not by keys. */
+const needsSessions = new Error('only a proxy routes by sessions')
+
 /** @type {unknown} the ring and the node of a request until it is routed */
 const unrouted = undefined
 
@@ -74,6 +77,9 @@ class Delivery {
         if (response) return response
       }
     } catch (error) {
+      if (error === needsSessions) {
+        return this.#sendToProxy(new Problem('no_key', 'the service has the setting sessions, and only a proxy routes by sessions: configure one'))
+      }
       if (isNoKey(error) && this.#ring.settings.no_key === 'sticky') {
         return this.#sendToProxy(new Problem('no_key', 'the request has no key, and only a proxy gives out keys: configure one')) // in a cookie
       }
@@ -85,6 +91,7 @@ class Delivery {
   /** Finds key, slot and node by the current ring. */
   async #route() {
     const ring = this.#ring = /** @type {Ring} */ (this.router.follower.ring)
+    if (ring.settings.sessions) throw needsSessions
     this.#key = await this.#findKey()
     if (!this.#key) {
       if (!ring.up.length) throw new Problem('owner_down', `no node is up in ring ${ring.version}`)

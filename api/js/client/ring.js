@@ -14,6 +14,7 @@ const { SipHash } = require('./siphash')
  * @property {string[] | null} keys
  * @property {string} no_key
  * @property {boolean} [cache]
+ * @property {string} [sessions]
  * @property {number} slot_bits
  * @property {number} replicas
  * @property {string} hash

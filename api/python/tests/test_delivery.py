@@ -253,6 +253,12 @@ class TestDelivery(unittest.TestCase):
         self.cluster.proxies = [PROXY]
         self.assertEqual(self.deliver(OK, headers={"A": "b"}), ([PROXY], 200))
 
+    def test_sessions_need_a_proxy(self) -> None:
+        self.use(make_ring([N1, N2], sessions="cookie"))
+        self.assertEqual(self.deliver(OK), ([], "no_key"))
+        self.cluster.proxies = [PROXY]
+        self.assertEqual(self.deliver(OK), ([PROXY], 200))
+
     def test_nothing_to_send_to(self) -> None:
         self.use(make_ring([N1], primary=None))
         self.assertEqual(self.deliver(OK), ([], "slot_unassigned"))

@@ -109,17 +109,17 @@ func (g *clusterRoutes) setCluster(w http.ResponseWriter, r *http.Request) error
 	if problem := checkFixed(patch, settings); problem != nil {
 		return problem
 	}
-	if patch.Keys != nil {
-		if len(patch.Keys) == 0 {
-			return api.NewProblem(api.CodeInvalid, "1 to %d key rules are needed, not 0", api.KeyRulesMax).InField("keys")
-		}
+	if patch.Keys != nil && len(patch.Keys) == 0 && !settings.HasSessions() {
+		return api.NewProblem(api.CodeInvalid, "1 to %d key rules are needed, not 0", api.KeyRulesMax).InField("keys")
+	}
+	if len(patch.Keys) > 0 {
 		patch.Keys = api.StoredKeyRulesAt(g.replica.State().Level, patch.Keys, settings.Keys)
 		if _, problem := api.ParseKeyRules(patch.Keys); problem != nil {
 			return problem
 		}
 	}
 	changes := patch.Keys != nil || patch.NoKey != nil || patch.MinInSync != nil || patch.OnLastCopy != nil || patch.Direct != nil ||
-		patch.Balance != nil || patch.DiskMargin != nil || patch.Cache != nil || patch.AutoReplicas || patch.AutoMinInSync
+		patch.Balance != nil || patch.DiskMargin != nil || patch.Cache != nil || patch.Sessions != nil || patch.AutoReplicas || patch.AutoMinInSync
 	alone := !changes && patch.Level == nil && patch.HoldLevel == nil
 	if patch.Replicas != nil && (alone || *patch.Replicas != settings.Replicas || settings.AutoReplicas) {
 		if !alone {
@@ -148,6 +148,12 @@ func (g *clusterRoutes) changeSettings(w http.ResponseWriter, r *http.Request, p
 	}
 	if patch.NoKey != nil {
 		command.NoKey = *patch.NoKey
+	}
+	if patch.Sessions != nil {
+		command.Sessions = patch.Sessions.OrOff()
+	}
+	if problem := ringstate.CheckSessionsLevel(command.Sessions, g.replica.State().Level); problem != nil { // an earlier member cannot read the command
+		return problem
 	}
 	result, err := g.commands.propose(w, r, command)
 	if err != nil {

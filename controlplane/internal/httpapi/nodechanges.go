@@ -34,7 +34,7 @@ func (g *nodeRoutes) patchNode(w http.ResponseWriter, r *http.Request) error {
 
 // adviseWeighted names the command after which the slots follow the weights, or returns "" if they do already.
 func adviseWeighted(state *fsm.State) string {
-	if state.HandsOver() {
+	if state.HandsOver() || state.Settings.HasSessions() {
 		return ""
 	}
 	even, problem := planner.Propose(state, api.PlanRequest{Rebalance: true}, nil)

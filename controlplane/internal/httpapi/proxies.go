@@ -110,6 +110,10 @@ func (g *proxyRoutes) record(id api.ProxyID, beat api.ProxyBeat) (orders api.Ser
 		checks.Reached, checks.Unreached, checks.Served = api.LimitLinks(checks.Reached), api.LimitLinks(checks.Unreached), api.LimitLinks(checks.Served)
 	}
 	maps.DeleteFunc(beat.InFlight, func(id api.NodeID, requests int64) bool { return state.Nodes.Get(id) == nil || requests < 0 })
+	maps.DeleteFunc(beat.Quiet, func(id api.NodeID, _ api.Duration) bool { return state.Nodes.Get(id) == nil })
+	if beat.Strays != nil {
+		beat.Strays.Header = api.Truncate(beat.Strays.Header)
+	}
 	if beat.Domains != nil {
 		beat.Domains.Seal = api.Truncate(beat.Domains.Seal)
 	}

@@ -114,6 +114,8 @@ func slotsNote(state *fsm.State, node *ringstate.Node) string {
 		return fmt.Sprintf("it is drained: stead nodes undrain %s lets it have slots", id)
 	case node.Status == api.NodeDown:
 		return "it is down until its health check passes: stead nodes shows why that fails"
+	case state.Settings.HasSessions():
+		return "it gets its share of the new sessions while it is up"
 	case keptSlots(state, held) == state.Slots.Count():
 		return fmt.Sprintf("holds no slots yet: the other nodes keep theirs (on_down: wait); "+
 			"after `stead nodes wait %s`, `stead ring rebalance` moves some, without their state", id)

@@ -83,7 +83,7 @@ func (g *sourceRoutes) admit(r *http.Request, state *fsm.State, steps []api.Sour
 // adviseAdded says how new nodes get slots, if that needs an operator.
 func adviseAdded(state *fsm.State, steps []api.SourceStep) string {
 	isAdded := func(step api.SourceStep) bool { return step.Action == api.SourceAdd && state.Nodes.Has(step.Node) }
-	if !slices.ContainsFunc(steps, isAdded) || keptSlots(state, state.Slots.Held()) < state.Slots.Count() {
+	if state.Settings.HasSessions() || !slices.ContainsFunc(steps, isAdded) || keptSlots(state, state.Slots.Held()) < state.Slots.Count() {
 		return ""
 	}
 	return "new nodes hold no slots yet, because the others keep theirs (on_down: wait); " +

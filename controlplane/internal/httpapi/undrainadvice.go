@@ -11,7 +11,7 @@ import (
 // adviseUndrained says which slots a node gets after an undrain in mode none, or returns "" if it simply gets its share.
 func adviseUndrained(state *fsm.State, id api.NodeID) string {
 	node := state.Nodes.Get(id)
-	if node == nil || state.HandsOver() {
+	if node == nil || state.HandsOver() || state.Settings.HasSessions() {
 		return ""
 	}
 	lent, rollback := state.Slots.Lent()[id], beforeDrain(state, id)

@@ -17,30 +17,59 @@ type Control interface {
 	PassCaches(context.Context, api.ProxyID, api.PassedCaches) (api.PassedCachesResponse, error)
 }
 
-// Leader is what the purges of a service need from the leader of the control plane.
+// Leader is what the purges and sessions of a service need from the leader of the control plane.
 type Leader struct {
 	id      api.ProxyID
 	control Control
 
-	ringConfirmed atomic.Pointer[time.Time] // when the last beat began whose response named the proxy's own ring
-	lapsed        *time.Timer               // fires when IsRingCurrent becomes false
+	confirmed atomic.Pointer[confirmation] // the last one
+	lapsed    *time.Timer                  // fires when IsRingCurrent becomes false
+}
+
+// confirmation is a beat whose response has named the proxy's own ring.
+type confirmation struct {
+	began    time.Time
+	isReal   bool          // false: it only stands for the start of the service
+	replaced chan struct{} // closed with the next one
 }
 
 // NewLeader returns a leader that has confirmed nothing yet.
 func NewLeader(id api.ProxyID, members Control) *Leader {
-	return &Leader{id: id, control: members, lapsed: time.NewTimer(confirmationLife)}
+	l := &Leader{id: id, control: members, lapsed: time.NewTimer(confirmationLife)}
+	l.confirmed.Store(&confirmation{began: time.Now(), replaced: make(chan struct{})})
+	return l
 }
 
 // ConfirmRing records that the response to a beat, which began at some time, has named the proxy's own ring.
 func (l *Leader) ConfirmRing(began time.Time) {
-	l.ringConfirmed.Store(&began)
+	earlier := l.confirmed.Swap(&confirmation{began: began, isReal: true, replaced: make(chan struct{})})
+	close(earlier.replaced)
 	l.lapsed.Reset(confirmationLife - time.Since(began))
 }
 
 // IsRingCurrent reports whether the leader has lately confirmed that there is no newer ring.
 func (l *Leader) IsRingCurrent() bool {
-	confirmed := l.ringConfirmed.Load()
-	return confirmed != nil && time.Since(*confirmed) < confirmationLife
+	last := l.confirmed.Load()
+	return last.isReal && time.Since(last.began) < confirmationLife
+}
+
+// AwaitConfirmation reports whether a beat that began after some time has confirmed the ring. It waits for one until the last
+// confirmation lapses, or one of the channels is closed.
+func (l *Leader) AwaitConfirmation(after time.Time, superseded, aborted <-chan struct{}) bool {
+	for {
+		last := l.confirmed.Load()
+		if last.isReal && last.began.After(after) {
+			return true
+		}
+		select {
+		case <-last.replaced:
+			continue
+		case <-time.After(confirmationLife - time.Since(last.began)):
+		case <-superseded:
+		case <-aborted:
+		}
+		return false
+	}
 }
 
 // AgreeOnEpochs has the leader renew the epochs of some caches, and returns the proxies that may lack the present epoch of any cache.

@@ -17,6 +17,7 @@ type destination struct {
 	ring    *routing.Ring // by which the node was found; nil before that
 	headers upstream.RouteHeaders
 	cache   cacheRoute
+	session sessionRoute
 	node    ring.Node
 	group   [api.GroupNameLengthMax]byte // holds headers.Key in a service with groups
 }
@@ -24,7 +25,7 @@ type destination struct {
 // locate finds the slot and the node of a key in d.ring. With a nil key, any node will do. isSpreadable allows any copy of a hot key
 // in a cluster of caches. A stateless service ignores the key.
 func (d *destination) locate(key []byte, isSpreadable bool, now time.Time) *api.Problem {
-	d.headers, d.cache.tier = upstream.RouteHeaders{}, nil // the setting may have changed since the last attempt
+	d.forgetSlot()
 	if d.ring.View.Settings.IsStateless() {
 		return d.chooseStateless(now)
 	}
@@ -48,11 +49,18 @@ func (d *destination) locate(key []byte, isSpreadable bool, now time.Time) *api.
 	}
 	d.node = node
 	if node.Status == ring.StatusDown {
-		// Its circuit breaker is not needed: from the ring, the proxy knows that the node is down, and when it is up again.
-		d.handler.Health.Breakers.Forget(placement.TargetOf(node))
-		return d.ownerDown()
+		return d.nodeIsDown()
 	}
 	return nil
+}
+
+// forgetSlot forgets how the last attempt was routed. The settings may have changed since.
+func (d *destination) forgetSlot() { d.headers, d.cache.tier = upstream.RouteHeaders{}, nil }
+
+// nodeIsDown refuses a request for a node that is down in the ring. Its circuit breaker is not needed, because the ring says when it is up again.
+func (d *destination) nodeIsDown() *api.Problem {
+	d.handler.Health.Breakers.Forget(placement.TargetOf(d.node))
+	return d.ownerDown()
 }
 
 // chooseAny chooses the next of the nodes that are up.
@@ -70,7 +78,9 @@ func (d *destination) noNodeUp() *api.Problem {
 }
 
 func (d *destination) placement(node upstream.Target) placement.Placement {
-	return placement.Placement{Node: node, Keyed: d.headers.Key != nil, Slot: d.headers.Slot, Epoch: d.headers.Epoch, Ring: d.ring.Version()}
+	return placement.Placement{
+		Node: node, Keyed: d.headers.Key != nil, IsPinned: d.session.pinned != nil, Slot: d.headers.Slot, Epoch: d.headers.Epoch, Ring: d.ring.Version(),
+	}
 }
 
 // recordResult records the outcome of an attempt for circuit breaker and node errors.

@@ -28,7 +28,7 @@ func (d *delivery) allowDirect() {
 	if size == 0 || head.Minor == 0 || len(d.client.protocols) > 0 || d.longRunning.isCall || d.route.sticky.key != nil || d.client.returned != nil {
 		return
 	}
-	if d.request.Owner != nil { // the login would not follow the client to another connection
+	if d.request.Owner != nil || d.route.session.table != nil { // a login or a session would not follow the client to another connection
 		return
 	}
 	client := readDirectClient(&head.Head)

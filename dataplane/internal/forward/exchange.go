@@ -41,7 +41,7 @@ func (x *exchange) begin(conn *inbound.Conn, to dispatch) {
 	c := &x.client
 	c.conn, c.head, c.to, c.started = conn, conn.Head(), to, time.Now()
 	c.initForwarding()
-	x.response.begin(x.handler, c)
+	x.response.begin(x.handler, c, &x.route)
 	if c.hasHead() {
 		x.host.find()
 		x.response.added = c.recognizeReturn()
@@ -84,6 +84,7 @@ func (x *exchange) relay(response upstream.Response) {
 		defer x.endWithSlot()()
 	}
 	x.route.protectStickyCookie(head)
+	x.route.watchIssuedIDs(head)
 	x.extra = x.client.appendForReturn(x.route.appendExtra(x.extra[:0]), head)
 	via := x.handler.forwarding.viaClient[x.route.responseVersion(head)]
 	if status != 101 {

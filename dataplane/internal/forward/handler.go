@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/dataplane/internal/nodeconns"
 	"github.com/stead-io/stead/dataplane/internal/nodehealth"
 	"github.com/stead-io/stead/dataplane/internal/nodestats"
+	"github.com/stead-io/stead/dataplane/internal/strays"
 	"github.com/stead-io/stead/dataplane/internal/traffic"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/routing"
@@ -56,6 +57,9 @@ type Handler struct {
 	eventStreams atomic.Int64  // that end when their slots move
 	calls        atomic.Int64  // of gRPC, in flight
 
+	strays        strays.Watch
+	sessionsSince nodestats.Moment // from when on the proxy knows the last use of each node
+
 	server  *inbound.Server // nil before Start
 	aborted chan struct{}   // closed when requests in flight are aborted
 }
@@ -66,6 +70,7 @@ func (d *Dispatcher) NewHandler(service Service) *Handler {
 		shared: d.shared, Service: service, tunnels: newTunnels(d.shared.OnMove), sticky: newStickyPolicy(d.shared.StickyCookie.of(service.AddedName)),
 		bodyShare: d.shared.bodies.Share(), streamShare: d.shared.streams.Share(), aborted: make(chan struct{}),
 	}
+	h.sessionsSince.SetNow()
 	h.metrics = newMetrics(h)
 	h.exchanges.New = func() any { return newExchange(h) }
 	return h
@@ -85,6 +90,9 @@ func (h *Handler) serve(conn *inbound.Conn, to dispatch) {
 		return
 	}
 	h.tunnels.run(upgraded, h.Routes.RingHolder)
+	if h.Routes.Ring().Sessions != nil {
+		h.Nodes.Of(upgraded.Node.Node).Used.SetNow()
+	}
 	if upgraded.span != nil {
 		h.Tracer.Tunnel(upgraded.span)
 	}

@@ -31,7 +31,7 @@ var proxyProblems = []api.Code{
 	api.CodeNoKey, api.CodeBadKey, api.CodeBadRequest, api.CodeHeaderTooLarge, api.CodeTooLarge, api.CodeUpgrade, api.CodeConnect,
 	api.CodeNoRing, api.CodeSlotUnassigned, api.CodeSlotMoving, api.CodeOwnerDown, api.CodeOwnerFailed, api.CodeOwnerTimeout,
 	api.CodeDraining, api.CodeTooSlow, api.CodeTooManyConnections, api.CodeClientGone, api.CodeOverloaded, api.CodeLoop,
-	api.CodeOutcomeUnknown, api.CodeNoRoute, api.CodeAmbiguousPath,
+	api.CodeOutcomeUnknown, api.CodeNoRoute, api.CodeAmbiguousPath, api.CodeSessionGone, api.CodeSessionUnknown,
 }
 
 func newMetrics(h *Handler) *metrics {

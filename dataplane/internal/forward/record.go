@@ -61,7 +61,7 @@ func (r *route) appendTarget(dst []byte, keys bool) []byte {
 	case ring == nil || r.client.to.mayHaveOtherKey():
 		return append(dst, '-')
 	default:
-		return shardkey.AppendMasked(dst, r.client.head.Target, ring.Rules)
+		return shardkey.AppendMasked(dst, r.client.head.Target, ring.Masks)
 	}
 }
 

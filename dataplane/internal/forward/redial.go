@@ -58,8 +58,7 @@ func (r *redial) retryBreakerOpen() *api.Problem {
 	if r.to.cache.tier != nil {
 		return r.retryNextCache()
 	}
-	r.failedDials++
-	if r.to.headers.Key == nil && r.failedDials < len(r.to.ring.Up) {
+	if r.leaveNode() {
 		return r.sender.reroute()
 	}
 	r.to.handler.metrics.breakerOpen.Add(1)
@@ -74,12 +73,22 @@ func (r *redial) retryConnect() *api.Problem {
 	if r.sender.bodyLost() { // sent to a wrong node
 		return r.to.ownerDown()
 	}
-	r.failedDials++
-	otherNode := r.to.headers.Key == nil && r.failedDials < len(r.to.ring.Up)
+	otherNode := r.leaveNode()
 	if !otherNode && (r.isProbe || !r.awaitNode()) {
 		return r.to.ownerDown()
 	}
 	return r.sender.reroute()
+}
+
+// leaveNode counts a failed dial, and reports whether another node can get the request: it has neither a key nor a session.
+func (r *redial) leaveNode() bool {
+	r.failedDials++
+	session := &r.to.session
+	isFree := r.to.headers.Key == nil && session.pinned == nil
+	if isFree && session.table != nil {
+		session.failed = append(session.failed, r.to.node.ID)
+	}
+	return isFree && r.failedDials < len(r.to.ring.Up)
 }
 
 // awaitNode waits a little longer each time, or until there is a newer ring. It returns false after DialTimeout.

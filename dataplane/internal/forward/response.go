@@ -18,6 +18,7 @@ import (
 type responseWriter struct {
 	handler   *Handler
 	client    *clientRequest
+	route     *route // knows the tag of the node
 	conn      *inbound.Conn
 	request   *wire.Request
 	replaced  wire.Kinds // fields of the node's response that the proxy replaces
@@ -44,8 +45,8 @@ type responseWriter struct {
 
 var _ upstream.Client = (*responseWriter)(nil)
 
-func (w *responseWriter) begin(h *Handler, client *clientRequest) {
-	w.handler, w.client, w.conn, w.request = h, client, client.conn, client.conn.Head()
+func (w *responseWriter) begin(h *Handler, client *clientRequest, route *route) {
+	w.handler, w.client, w.route, w.conn, w.request = h, client, route, client.conn, client.conn.Head()
 	w.replaced, w.requestID = h.forwarding.replacedInResponses, client.forwarding.id
 }
 
@@ -115,7 +116,7 @@ func (w *responseWriter) chooseFraming(head *wire.Response) framing {
 
 // appendHead begins the head of a node's response.
 func (w *responseWriter) appendHead(head *wire.Response, via string) {
-	w.out = upstream.AppendResponse(w.out[:0], head, w.replaced)
+	w.out = w.route.tag(upstream.AppendResponse(w.out[:0], head, w.replaced))
 	w.out = append(w.out, via...)
 	w.out = appendRequestID(w.out, w.requestID)
 }
@@ -281,6 +282,6 @@ func (w *responseWriter) Interim(head *wire.Response) {
 		return
 	}
 	w.interims++
-	w.out = append(upstream.AppendResponse(w.out[:0], head, w.replaced), "\r\n"...)
+	w.out = append(w.route.tag(upstream.AppendResponse(w.out[:0], head, w.replaced)), "\r\n"...)
 	_ = w.conn.SendInterim(w.out)
 }

@@ -45,6 +45,10 @@ func (r *route) find() *api.Problem {
 	if r.handler.limits.Load().RefuseAlarms && isReserved(r.keyRequest.Target) {
 		return api.NewProblem(api.CodeForbidden, "this proxy accepts no requests for alarms")
 	}
+	r.session.table, r.session.pinned = ring.Sessions, nil
+	if ring.Sessions != nil {
+		return r.findSession()
+	}
 	key, problem := r.findKey()
 	if problem != nil {
 		return problem
@@ -108,10 +112,10 @@ func (r *route) appendVisitor(dst []byte) []byte {
 	return append(dst, api.HeaderVisitor+": 1\r\n"...)
 }
 
-// appendExtra appends the header lines that the proxy adds for this client: its sticky key, and where the request went if
+// appendExtra appends the header lines that the proxy adds for this client: its cookie, and where the request went if
 // the client has requested that with Stead-Show.
 func (r *route) appendExtra(dst []byte) []byte {
-	dst = r.appendStickyCookie(dst)
+	dst = r.appendSessionCookie(r.appendStickyCookie(dst))
 	if string(steadField(&r.client.head.Head, api.HeaderShow)) != "node" {
 		return dst
 	}

@@ -226,9 +226,10 @@ func (d *delivery) writeHead() {
 	d.route.headers.Expires = d.nodeStats.Clock.At(d.attemptDeadline())
 	if len(d.client.protocols) > 0 && !d.route.overH2C() {
 		d.request.Head = upstream.AppendUpgrade(d.request.Head[:0], d.client.head, address, d.route.headers, d.client.protocols)
-		return
+	} else {
+		d.request.Head = upstream.AppendRequest(d.request.Head[:0], d.client.head, address, d.route.headers, d.request.ExpectContinue)
 	}
-	d.request.Head = upstream.AppendRequest(d.request.Head[:0], d.client.head, address, d.route.headers, d.request.ExpectContinue)
+	d.request.Head = d.route.untag(d.request.Head)
 }
 
 // attemptDeadline returns when the node must have begun to process the request. A body that the client is still sending

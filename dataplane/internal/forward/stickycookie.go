@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/http/wire"
+	"github.com/stead-io/stead/internal/sessions"
 	"github.com/stead-io/stead/internal/shardkey"
 )
 
@@ -129,12 +130,21 @@ type stickyPolicy struct {
 	end        string // of the header line
 	endSecure  string
 	warnShared sync.Once // a service sets the same cookie
+
+	session *stickyPolicy // for the cookie with a session's tag, which has the same attributes
 }
 
 // cacheControl keeps caches from giving one client's cookie to others (RFC 9111, section 5.2.2.4).
 const cacheControl = "Cache-Control: no-cache=\"set-cookie\"\r\n"
 
 func newStickyPolicy(config StickyCookie) *stickyPolicy {
+	p := newCookiePolicy(config)
+	config.Name = sessions.CookieName(config.Name)
+	p.session = newCookiePolicy(config)
+	return p
+}
+
+func newCookiePolicy(config StickyCookie) *stickyPolicy {
 	attributes := "; Path=/"
 	if config.Domain != "" {
 		attributes += "; Domain=" + config.Domain

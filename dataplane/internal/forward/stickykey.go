@@ -53,7 +53,11 @@ func (r *route) appendStickyCookie(dst []byte) []byte {
 // protectStickyCookie removes the service's own cookies of the same name from a response. It logs only the first one.
 func (r *route) protectStickyCookie(head *wire.Response) {
 	sticky := r.handler.sticky
-	if r.ring.View.Settings.NoKey != api.NoKeySticky || !sticky.removeOthers(head) {
+	isInUse := r.ring.View.Settings.NoKey == api.NoKeySticky
+	if r.hasSessionCookies() {
+		sticky, isInUse = sticky.session, true
+	}
+	if !isInUse || !sticky.removeOthers(head) {
 		return
 	}
 	sticky.warnShared.Do(func() {

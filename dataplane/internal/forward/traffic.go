@@ -98,8 +98,12 @@ func (d *delivery) enterNode() {
 }
 
 func (d *delivery) leaveNode() {
-	if d.nodeStats != nil {
-		d.nodeStats.InFlight.Add(-1)
-		d.nodeStats = nil
+	if d.nodeStats == nil {
+		return
 	}
+	if d.route.session.table != nil {
+		d.nodeStats.Used.SetNow()
+	}
+	d.nodeStats.InFlight.Add(-1)
+	d.nodeStats = nil
 }

@@ -45,6 +45,7 @@ type Node struct {
 	Misdirected atomic.Uint64
 	Retries     atomic.Uint64
 	InFlight    atomic.Int64
+	Used        Moment // when a request or tunnel last ended, in a service with sessions
 	Transport   upstream.Stats
 	Clock       upstream.NodeClock
 

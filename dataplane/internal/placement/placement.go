@@ -12,12 +12,13 @@ import (
 
 // Placement is the node at which a request or tunnel is, and the slot that it belongs to.
 type Placement struct {
-	Node  upstream.Target
-	IsTCP bool // the client came to the TCP port
-	Keyed bool // it belongs to a slot
-	Slot  api.Slot
-	Epoch api.Epoch   // by which it was routed
-	Ring  api.Version // by which it was routed
+	Node     upstream.Target
+	IsTCP    bool // the client came to the TCP port
+	Keyed    bool // it belongs to a slot
+	IsPinned bool // it has the tag of its node
+	Slot     api.Slot
+	Epoch    api.Epoch   // by which it was routed
+	Ring     api.Version // by which it was routed
 }
 
 // primary returns the primary of the slot. It returns false if there is none, or if the ring is older than the placement.
@@ -31,7 +32,12 @@ func (p *Placement) primary(in *routing.Ring) (ring.Node, bool) {
 
 // HasMoved reports whether the slot is on another node or address according to the ring. A slot that no node holds has not moved: it
 // may come back to the same node. What the proxy has sent to any node, or to a cache that is not the primary, moves when that node is drained.
+// A session stays until its node has left.
 func (p *Placement) HasMoved(in *routing.Ring) bool {
+	if !p.Keyed && !p.IsTCP && in.Sessions != nil {
+		node := in.Sessions.Node(p.Node.Node)
+		return node == nil || p.hasOtherAddress(node.Node, in)
+	}
 	if !p.Keyed {
 		return in.View.Settings.State == api.StateNone && p.isDrained(in)
 	}
@@ -56,6 +62,9 @@ func (p *Placement) isDrained(in *routing.Ring) bool {
 
 // IsReplaced reports whether another node, or the same one at another address, can serve the request.
 func (p *Placement) IsReplaced(in *routing.Ring) bool {
+	if p.IsPinned && in.Sessions != nil {
+		return in.Sessions.Node(p.Node.Node).IsGone() || p.HasMoved(in)
+	}
 	if !p.Keyed {
 		return len(in.Up) > 0
 	}

@@ -19,7 +19,7 @@ addTo:
   release: ""             # the name of that release
   routes: []              # which requests the service gets, such as [example.com/notes]; each upgrade that changes the job sets them
   stateless: false        # any node can serve any request; it needs cluster.state none
-  args: []                # more flags of `stead services add`, such as --cache; they count only when the service is added
+  args: []                # more flags of `stead services add`, such as --cache or --sessions; they count only when the service is added
 
 # Members of the control plane. After you raise replicas, run `stead members add` for each new pod, and again if the pod is replaced meanwhile.
 control:

@@ -52,6 +52,9 @@ func (c Bootstrap) apply(t *txn) *api.Problem {
 	if problem := ringstate.CheckKeysLevel(c.Settings.Keys, c.Settings.NoKey, max(c.Level, 1)); problem != nil {
 		return problem
 	}
+	if problem := ringstate.CheckSessionsLevel(c.Settings.Sessions, c.Level); problem != nil {
+		return problem
+	}
 	t.state.Cluster = c.Cluster
 	t.state.Settings = c.Settings
 	t.state.Level = max(t.state.Level, c.Level)

@@ -69,7 +69,7 @@ func (s *State) Describe() api.Service {
 	isStateless := s.Settings.IsStateless()
 	return api.Service{
 		Name: s.Settings.Service, Cluster: s.Cluster, Routes: s.Routes, State: s.Settings.State, Cache: s.Settings.Cache && !isStateless,
-		Stateless: isStateless, Nodes: s.Nodes.CountByStatus(),
+		Stateless: isStateless, Sessions: s.Settings.Sessions, Nodes: s.Nodes.CountByStatus(),
 	}
 }
 

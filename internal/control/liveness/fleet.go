@@ -154,6 +154,7 @@ func (f *Fleet) List(now time.Time, current api.Version) []api.Proxy {
 		}
 		if shown.Status != api.ProxyDown {
 			shown.Troubles, shown.CutOff, shown.InFlight = proxy.beat.Troubles, proxy.cutOff, proxy.beat.InFlight
+			shown.Quiet, shown.Strays = proxy.beat.Quiet, proxy.beat.Strays
 			shown.FloatingAddresses, shown.FloatingStandby = proxy.beat.FloatingAddresses, proxy.beat.FloatingStandby
 		} else {
 			shown.FloatingStandby, shown.Ended = withoutProxy(&proxy.beat), proxy.port.hasRefused

@@ -12,7 +12,7 @@ type feature struct {
 var features = map[string]feature{
 	"registration": {
 		always: "RegisterWithCurl JoinUnderLoad DrainAndLeave OwnServer",
-		files:  "registration nodes ownserver kinds wrongnode staticnodes unchangedservers settle waitnodes",
+		files:  "registration nodes ownserver ownsessions kinds wrongnode staticnodes unchangedservers settle waitnodes",
 		source: "controlplane/internal/healthcheck internal/control/liveness nodesvc/internal/node/membership cmd/stead/internal/commands/nodes",
 	},
 	"plans": {

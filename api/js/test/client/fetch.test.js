@@ -87,6 +87,14 @@ test('among caches, a rule on the body refuses nothing', async (t) => {
   }
 })
 
+test('only a proxy routes by sessions', async (t) => {
+  const nodes = { n1: await serve(t, echo('n1')) }
+  const { fetch: alone } = await connect(t, nodes, { sessions: 'cookie' })
+  assert.match((await (await alone('http://shop/', { headers: acme })).json()).detail, /the setting sessions/)
+  const { fetch } = await connect(t, nodes, { sessions: 'cookie', proxies: [`http://${await serve(t, echo('proxy'))}`] })
+  assert.equal((await (await fetch('http://shop/', { headers: acme })).json()).name, 'proxy')
+})
+
 test('a node that does not have the slot names the one that has it', async (t) => {
   const n1 = await serve(t, (_, response) => response.writeHead(421, { 'Stead-Epoch': '6', 'Stead-Owner': 'n2' }).end())
   const { fetch } = await connect(t, { n1, n2: await serve(t, echo('n2')) })

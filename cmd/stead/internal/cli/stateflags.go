@@ -39,6 +39,7 @@ type StateFlags struct {
 	onLastCopy string
 	Cache      bool
 	Groups     api.Groups
+	Sessions   string
 }
 
 // Add adds the flags of `stead control` and `stead services add`.
@@ -57,13 +58,14 @@ func (f *StateFlags) AddKind(command *cobra.Command) {
 	flags.Var(&f.replicas, "replicas", "replicas of each slot; auto: as many as there are nodes, up to 3, or 1 if the state is not managed")
 	flags.BoolVar(&f.Cache, "cache", false, "the nodes are caches, so any node can serve any key; implies --state none and --keys url. Not the sidecar's --caches, which is for SQLite")
 	flags.IntVar((*int)(&f.Groups), "groups", 0, "with --per-key or --sqlite: hash the keys into this `number` of groups, each with one directory or database; 0: each key has its own")
+	flags.StringVar(&f.Sessions, "sessions", "", "`place` of the servers' own sessions, for routing without keys: cookie, header:NAME or location:/PREFIX/; implies --state none")
 	CompleteWords(command, "state", string(api.StateManaged), string(api.StateHooks), string(api.StateNone))
 }
 
 // Read returns the flags as those of a new service. It leaves out a default of --state, which depends on other flags.
 func (f *StateFlags) Read(command *cobra.Command) (api.ServiceAdd, error) {
 	add := api.ServiceAdd{Cache: f.Cache, Replicas: int(f.replicas), MinInSync: int(f.minInSync), OnLastCopy: api.OnLastCopy(f.onLastCopy)}
-	add.Groups = f.Groups
+	add.Groups, add.Sessions = f.Groups, api.Sessions(f.Sessions).Stored()
 	if !command.Flags().Changed("state") {
 		return add, nil
 	}
@@ -79,10 +81,10 @@ func (f *StateFlags) Read(command *cobra.Command) (api.ServiceAdd, error) {
 // Kind returns the state and the number of replicas, which is 0 if it follows the nodes.
 func (f *StateFlags) Kind() (state api.State, replicas int) {
 	add := api.ServiceAdd{State: api.State(f.State), Replicas: int(f.replicas)}
-	if f.Cache {
+	if f.Cache || api.Sessions(f.Sessions).Stored() != "" {
 		add.State = api.StateNone
 	}
-	settings, _ := add.Settings() // only Stateless can contradict other fields
+	settings, _ := add.Settings() // these fields cannot contradict each other
 	if settings.AutoReplicas {
 		return settings.State, 0
 	}

@@ -38,6 +38,8 @@ type Config struct {
 	Groups api.Groups
 	// Cache makes a new cluster one of caches.
 	Cache bool
+	// Sessions gives a new cluster that setting.
+	Sessions api.Sessions
 	// Service runs on the nodes, behind sidecars. Without it and Program, they are key-value nodes.
 	Service Service
 	// Program is the command of a service on the Go SDK, which calls nodemain.Run. It takes the place of the key-value nodes.

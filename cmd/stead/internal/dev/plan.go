@@ -141,6 +141,9 @@ func arguments(config Config, s processSpec, members string) []string {
 		if config.Cache {
 			args = append(args, "--cache")
 		}
+		if config.Sessions != "" {
+			args = append(args, "--sessions", string(config.Sessions))
+		}
 		if len(config.Keys) > 0 {
 			args = append(args, "--keys", commaSeparated(config.Keys))
 		}

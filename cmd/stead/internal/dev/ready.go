@@ -94,6 +94,10 @@ func (r readiness) readSettings(ctx context.Context) error {
 	if r.config.Cache && !r.settings.Cache {
 		return fmt.Errorf("cannot use %s: its cluster is not one of caches (use another directory, or stead cluster set cache=on)", r.DataDir())
 	}
+	if wanted := r.config.Sessions; wanted != "" && wanted != r.settings.Sessions {
+		return fmt.Errorf("cannot use %s: its cluster has sessions=%s (use another directory, or stead cluster set sessions=%s)",
+			r.DataDir(), r.settings.Sessions.OrOff(), wanted)
+	}
 	if service := r.config.Service; service.exists() && r.settings.State != service.State() {
 		return fmt.Errorf("cannot use %s: its cluster has state %s, and the service needs %s (use another directory)",
 			r.DataDir(), r.settings.State, service.State())

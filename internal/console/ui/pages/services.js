@@ -16,7 +16,7 @@ import { verdict } from '../parts/verdict.js'
 /** @typedef {import('../lib/types.js').Overview} Overview */
 /** @typedef {import('../lib/types.js').Finding} Finding */
 /**
- * @typedef {{ name: string, routes?: string[], state: string, cache?: boolean, stateless?: boolean,
+ * @typedef {{ name: string, routes?: string[], state: string, cache?: boolean, stateless?: boolean, sessions?: string,
  *   nodes: { up: number, suspect: number, down: number } }} Service
  */
 
@@ -74,7 +74,7 @@ export function services(app) {
         { name: 'Service', cell: serviceLink },
         { name: 'Health', cell: service => mark(healthOf(service).mood, healthOf(service).text) },
         { name: 'Nodes', cell: ({ nodes: { up, suspect, down } }) => `${count(up)} of ${count(up + suspect + down)} up` },
-        { name: 'State', minor: true, cell: ({ state, cache, stateless }) => stateless ? 'stateless' : cache ? 'cache' : state },
+        { name: 'State', minor: true, cell: ({ state, cache, stateless, sessions }) => stateless ? 'stateless' : cache ? 'cache' : sessions ? 'sessions' : state },
         { name: 'Routes', cell: service => service.routes?.length ? routeList(service.routes) : service === list.services[0] ? 'all other requests' : 'none' },
       ],
     })

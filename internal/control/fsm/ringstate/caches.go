@@ -25,8 +25,10 @@ func (a Admission) checkCache(r api.Registration) *api.Problem {
 		WithNext("leave on_down (--on-down) out; or, if the server has state that must stay: stead cluster set cache=off")
 }
 
-// hasState reports whether a slot that moves can leave anything behind.
-func (t *Txn) hasState() bool { return !t.info.Settings.IsStateless() }
+// hasState reports whether a slot that moves can leave anything behind. It cannot if no request has a key.
+func (t *Txn) hasState() bool {
+	return len(t.info.Settings.Keys) > 0 || t.info.Settings.NoKey == api.NoKeySticky
+}
 
 // checkStaysStateless refuses to give keys to a stateless service, which would make its nodes caches, and to take all keys from another.
 func checkStaysStateless(old, next api.Settings) *api.Problem {

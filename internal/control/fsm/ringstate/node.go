@@ -59,12 +59,16 @@ func (n *Node) ID() api.NodeID {
 	return n.Registration.ID
 }
 
-// ringNode returns the node's entry in the ring table. A nil node has an empty one.
-func (n *Node) ringNode() ring.Node {
+// ringNode returns a node's entry in the ring table. A nil node has an empty one.
+func (v View) ringNode(n *Node) ring.Node {
 	if n == nil {
 		return ring.Node{}
 	}
-	return ring.Node{ID: n.Registration.ID, Address: n.Registration.Address, Status: n.ringStatus(), CacheEpoch: n.CacheEpoch}
+	entry := ring.Node{ID: n.Registration.ID, Address: n.Registration.Address, Status: n.ringStatus(), CacheEpoch: n.CacheEpoch}
+	if v.info.Settings.HasSessions() {
+		entry.Weight, entry.Resets = uint16(n.Registration.Weight), n.ResetsOnDown()
+	}
+	return entry
 }
 
 func (n *Node) ringStatus() ring.Status {

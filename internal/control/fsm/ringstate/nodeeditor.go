@@ -34,7 +34,7 @@ func (e *nodeEditor) set(index ring.NodeIndex, node *Node) {
 	}
 	old := e.state.Nodes.byIndex[index]
 	if _, recorded := e.old[index]; !recorded {
-		e.old[index] = old.ringNode()
+		e.old[index] = e.before.ringNode(old)
 	}
 	e.state.Nodes.awaited += countIf(node.awaited()) - countIf(old.awaited())
 	if node.slotNode() != old.slotNode() {
@@ -100,7 +100,7 @@ func (e *nodeEditor) supersedeExpiries(node *Node) {
 // previous returns the previous values of the entries that have changed.
 func (e *nodeEditor) previous() (entries []ring.NodeEntry) {
 	for _, index := range slices.Sorted(maps.Keys(e.old)) {
-		if old := e.old[index]; old != e.state.Nodes.At(index).ringNode() {
+		if old := e.old[index]; old != e.state.ringNode(e.state.Nodes.At(index)) {
 			entries = append(entries, ring.NodeEntry{Index: index, Node: old})
 		}
 	}

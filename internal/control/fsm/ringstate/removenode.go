@@ -176,6 +176,9 @@ func (v View) checkRemove(known *Node, force bool) *api.Problem {
 	if force {
 		return nil
 	}
+	if problem := v.checkRemoveWithSessions(known); problem != nil {
+		return problem
+	}
 	id, only := known.Registration.ID, 0
 	switch {
 	case v.info.HandsOver():

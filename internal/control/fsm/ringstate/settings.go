@@ -18,10 +18,12 @@ func CheckKeysLevel(rules []string, noKey api.NoKey, level int) *api.Problem {
 	return api.NewProblem(api.CodeUnsupported, "%s needs level %d, the cluster is at level %d", api.Truncate(setting), needed, level).InField("keys")
 }
 
-// Settings replaces those settings of the cluster that may change. Fields that are empty or nil leave a setting as it is.
+// Settings replaces those settings of the cluster that may change. Fields that are "" or nil leave a setting as it is.
 type Settings struct {
-	Keys  []string  `json:"keys,omitempty"`
+	Keys  []string  `json:"keys,omitzero"`
 	NoKey api.NoKey `json:"no_key,omitempty"`
+	// Sessions is api.SessionsOff to return to the key rules.
+	Sessions api.Sessions `json:"sessions,omitempty"`
 	// Force allows key rules under which requests no longer find the state that nodes hold.
 	Force bool `json:"force,omitempty"`
 
@@ -42,7 +44,7 @@ func (c Settings) apply(t *Txn) *api.Problem {
 	}
 	old := t.info.Settings
 	next := c.applyTo(old)
-	if problem := cmp.Or(checkStaysStateless(old, next), next.Validate()); problem != nil {
+	if problem := cmp.Or(CheckSessionsLevel(c.Sessions, t.info.Level), checkStaysStateless(old, next), next.Validate()); problem != nil {
 		return problem
 	}
 	if _, problem := api.ParseKeyRules(next.Keys); problem != nil {
@@ -62,12 +64,7 @@ func (c Settings) apply(t *Txn) *api.Problem {
 	field := GuardedSetting(old, next, t.info.Level)
 	losesState := field != "" && len(t.state.Slots.Held()) > 0
 	if losesState && !c.Force {
-		hint := "force it only if that state may be lost"
-		if old.MovesKeys(next) == "" {
-			hint = fmt.Sprintf("raise the cluster's level: from level %d on, rules can be added after the others", clusterinfo.AddKeysLevel)
-		}
-		return api.NewProblem(api.CodeSettingGuarded, "nodes hold slots, and with other key rules requests would not find their state").
-			InField(field).WithNext("%s", hint)
+		return guarded(old, next, field)
 	}
 	t.oldSettings = &old
 	t.info.Settings, t.state.Slots.slotsIndex = next, t.info.Index
@@ -75,7 +72,22 @@ func (c Settings) apply(t *Txn) *api.Problem {
 	if next.Cache && !old.Cache {
 		t.slots.renewEpochs()
 	}
+	if next.HasSessions() != old.HasSessions() {
+		t.nodes.renewEntries()
+	}
 	return nil
+}
+
+// guarded refuses a change of a setting that was not forced.
+func guarded(old, next api.Settings, field string) *api.Problem {
+	detail, hint := "nodes hold slots, and with other key rules requests would not find their state", "force it only if that state may be lost"
+	switch old.MovesKeys(next) {
+	case "":
+		hint = fmt.Sprintf("raise the cluster's level: from level %d on, rules can be added after the others", clusterinfo.AddKeysLevel)
+	case "sessions":
+		detail, hint = "with another value, requests would not find their sessions", "force it only if all sessions may end"
+	}
+	return api.NewProblem(api.CodeSettingGuarded, "%s", detail).InField(field).WithNext("%s", hint)
 }
 
 func (c Settings) applyTo(settings api.Settings) api.Settings {
@@ -84,6 +96,9 @@ func (c Settings) applyTo(settings api.Settings) api.Settings {
 	}
 	if c.NoKey != "" {
 		settings.NoKey = c.NoKey
+	}
+	if c.Sessions != "" {
+		settings.Sessions = c.Sessions.Stored()
 	}
 	if c.MinInSync != nil {
 		settings.MinInSync, settings.AutoMinInSync = *c.MinInSync, false

@@ -117,9 +117,8 @@ type ledgerRing View
 func (r *ledgerRing) Table() *ring.Table { return View(*r).Table() }
 
 func (r *ledgerRing) Entry(index ring.NodeIndex) ring.Node {
-	node := r.Nodes.At(index).ringNode()
-	node.CacheEpoch = 0 // the ledger keeps no epochs
-	return node
+	node := View(*r).ringNode(r.Nodes.At(index))
+	return ring.Node{ID: node.ID, Address: node.Address, Status: node.Status} // the ledger keeps no epochs and no weights
 }
 
 func (r *ledgerRing) Primary(number ring.Slot) (ring.NodeIndex, api.ChangeID) {

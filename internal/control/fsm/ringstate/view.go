@@ -29,7 +29,7 @@ func (v View) Table() *ring.Table {
 	table.Previous = v.info.Number - min(1, v.info.Number)
 	table.Nodes = make([]ring.Node, len(v.Nodes.byIndex))
 	for i, node := range v.Nodes.byIndex {
-		table.Nodes[i] = node.ringNode()
+		table.Nodes[i] = v.ringNode(node)
 	}
 	for number, slot := range v.Slots.each() {
 		table.Epochs[number] = slot.Epoch

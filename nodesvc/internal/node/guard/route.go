@@ -83,7 +83,7 @@ func readRoute(r *http.Request, view *ring.View, keyBuffer []byte) (Route, *api.
 func mayLackKey(r *http.Request, settings api.Settings) bool {
 	isPreflight := api.IsPreflight(r.Method, func(name string) bool { return r.Header[name] != nil }) && settings.PassesPreflights()
 	isPurge := settings.Cache && api.IsPurge(r.Method)
-	return settings.ForKeyless() == api.NoKeyAny || isPreflight || isPurge
+	return settings.ForKeyless() == api.NoKeyAny || settings.HasSessions() || isPreflight || isPurge
 }
 
 func readNumber(header http.Header, name string) (number uint64, stamped bool, problem *api.Problem) {

@@ -112,6 +112,13 @@ func addService(facts *output.Table, cluster api.Cluster) {
 	if settings.Cache {
 		facts.Add("cache", "on: any node can serve any key")
 	}
+	if settings.HasSessions() {
+		facts.Add("sessions", settings.Sessions)
+		if rules, _ := settings.KeyRules(); len(rules) > 0 {
+			facts.Add("former keys", fmt.Sprintf("%s (no-key=%s)", strings.Join(settings.Keys, ", "), settings.NoKey))
+		}
+		return
+	}
 	facts.Add("keys", strings.Join(settings.Keys, ", "))
 	facts.Add("no key", settings.NoKey)
 }

@@ -30,6 +30,8 @@ func clusterSetCommand(o *connection.Flags) *cobra.Command {
   routes=ROUTE,...              which requests the service gets; routes= leaves it none; see "stead help routes"
   keys=RULE,...                 where a request has its key
   no-key=reject|any|new|sticky  what to do with requests without a key
+  sessions=PLACE|off            route by the servers' own sessions, in mode none: cookie, header:NAME or location:/PREFIX/;
+                                the key rules then apply only to ids from before, and keys= ends them
   replicas=N|auto               replicas of each slot, 1 to 3; auto: one for each node; nodes copy or delete slots
   min-in-sync=N|auto            in-sync replicas that a slot needs to accept writes; auto: 2 with three replicas
   on-last-copy=wait|recreate    what to do with a slot whose last copy is lost
@@ -43,7 +45,7 @@ func clusterSetCommand(o *connection.Flags) *cobra.Command {
 
 service, state, slots and groups are fixed when the cluster is founded. While nodes hold slots, a change of keys, or of no-key
 from sticky to another value, needs --force: requests would no longer find their state. To add rules after the others
-needs no --force if no-key is reject.
+needs no --force if no-key is reject. Turning sessions on needs none either, but a later change of it does.
 
 --dry-run changes nothing. For replicas, it shows what nodes would copy and delete. For keys and no-key, it says whether
 requests could have another key. With --file, it lists the requests in a file that would have another key, or none. Each
@@ -60,6 +62,7 @@ Exit codes of --dry-run: 0 no key or replica changes, 1 some change, 2 error.`,
 		Example: `  stead cluster set keys=header:X-Shard-Key,path:/kv/{key} --force
   stead cluster set keys=cookie:session,host:{key}.example.com,json:/user/id
   stead cluster set no-key=sticky
+  stead cluster set sessions=header:Mcp-Session-Id
   stead cluster set --service assets routes=example.com/assets,static.example.com
   stead cluster set replicas=3
   stead cluster set balance=load
@@ -67,7 +70,7 @@ Exit codes of --dry-run: 0 no key or replica changes, 1 some change, 2 error.`,
   stead cluster set --dry-run --file requests.txt keys=path:/tenants/{key}/`,
 		Args: cobra.MinimumNArgs(1),
 		ValidArgs: []string{
-			"routes=", "service=", "state=", "keys=", "no-key=", "slots=", "replicas=", "min-in-sync=", "on-last-copy=", "balance=", "direct=",
+			"routes=", "service=", "state=", "keys=", "no-key=", "sessions=", "slots=", "replicas=", "min-in-sync=", "on-last-copy=", "balance=", "direct=",
 			"disk-margin=", "cache=", "kind=", "level=",
 		},
 	}
@@ -97,7 +100,7 @@ Exit codes of --dry-run: 0 no key or replica changes, 1 some change, 2 error.`,
 			return set(command, args)
 		}
 	}
-	command.Flags().BoolVar(&force, "force", false, "change keys, no-key and kind even if requests no longer find their state")
+	command.Flags().BoolVar(&force, "force", false, "change keys, no-key, sessions and kind even if requests no longer find their state")
 	command.Flags().BoolVar(&dryRun, "dry-run", false, "change nothing; say which keys or replicas would change")
 	command.Flags().StringVar(&trial.file, "file", "", "`file` with a request per line, for --dry-run; - for stdin")
 	command.Flags().StringVar(&trial.cookie, "sticky-cookie", api.KeyCookie, "`name` of the proxies' sticky cookie, for --dry-run")
@@ -109,7 +112,7 @@ func parseSettings(args []string) (patch api.SettingsPatch, err error) {
 	seen := map[string]bool{}
 	for _, arg := range args {
 		name, value, found := strings.Cut(arg, "=")
-		if !found || value == "" && name != "routes" {
+		if !found || value == "" && name != "routes" && name != "keys" {
 			return patch, exit.Usage("%q is not NAME=VALUE", arg)
 		}
 		if seen[name] {
@@ -132,10 +135,9 @@ func setSetting(patch *api.SettingsPatch, name, value string) (err error) {
 	case "state":
 		patch.State = (*api.State)(&value)
 	case "keys":
-		patch.Keys = commalist.Split(value)
-		if _, problem := api.ParseKeyRules(patch.Keys); problem != nil {
-			return exit.AsUsage(problem)
-		}
+		patch.Keys, err = parseKeys(value)
+	case "sessions":
+		patch.Sessions = (*api.Sessions)(&value)
 	case "no-key":
 		patch.NoKey = (*api.NoKey)(&value)
 	case "slots":
@@ -173,9 +175,21 @@ func setSetting(patch *api.SettingsPatch, name, value string) (err error) {
 			return exit.Usage("level is a number, hold or auto, not %q", value)
 		}
 	default:
-		return exit.Usage("%q is none of routes, service, state, keys, no-key, slots, groups, replicas, min-in-sync, on-last-copy, balance, direct, disk-margin, cache, kind, level", name)
+		return exit.Usage("%q is none of routes, service, state, keys, no-key, sessions, slots, groups, replicas, min-in-sync, on-last-copy, balance, direct, disk-margin, cache, kind, level", name)
 	}
 	return err
+}
+
+// parseKeys returns an empty list for an empty text.
+func parseKeys(text string) ([]string, error) {
+	if text == "" {
+		return []string{}, nil
+	}
+	keys := commalist.Split(text)
+	if _, problem := api.ParseKeyRules(keys); problem != nil {
+		return nil, exit.AsUsage(problem)
+	}
+	return keys, nil
 }
 
 // parseRoutes returns an empty list for an empty text.

@@ -75,7 +75,7 @@ var devFlagGroups = []cli.FlagGroup{
 	service.SQLiteFlagGroup,
 	{Title: "Flags for state in memory, and for hooks", Names: "memory-state warm-replicas hooks assume-empty"},
 	service.RoomsFlagGroup,
-	{Title: "Flags for the cluster", Names: "nodes proxies members replicas slots groups state cache no-key ports"},
+	{Title: "Flags for the cluster", Names: "nodes proxies members replicas slots groups state cache sessions no-key ports"},
 }
 
 // Command returns stead dev.

@@ -18,7 +18,7 @@ func (f *devFlags) readProgram(command *cobra.Command, args []string) error {
 		return exit.Usage("--sdk needs the command of a Go program after --")
 	}
 	groups := programs.ImageFlagGroup.Names + " " + service.PerKeyFlagGroup.Names + " " + service.IsolationFlagGroup.Names
-	for _, name := range slices.Concat(f.serviceFlags(), strings.Fields(groups), []string{"cache"}) {
+	for _, name := range slices.Concat(f.serviceFlags(), strings.Fields(groups), []string{"cache", "sessions"}) {
 		isKeyRule := name == "keys" || name == "no-key"
 		if !isKeyRule && cli.SourceOf(command.Flags().Lookup(name)) == cli.SourceFlag {
 			return exit.Usage("--%s is for a service behind a sidecar, and with --sdk there is none", name)

@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -57,7 +58,7 @@ func (f *devFlags) readService(command *cobra.Command, args []string) error {
 		config.Service.FoundingFlags = []string{"--keep-deleted=" + service.KeepDeletedNew}
 		f.isolateBest(*settings, args)
 	}
-	if err := f.readCache(command, hasService); err != nil {
+	if err := cmp.Or(f.readCache(command, hasService), f.readSessions(command, hasService)); err != nil {
 		return err
 	}
 	if !hasService {
@@ -69,14 +70,16 @@ func (f *devFlags) readService(command *cobra.Command, args []string) error {
 	if err := f.service.CheckRooms(); err != nil {
 		return exit.AsUsage(err)
 	}
-	config.NoKey = api.NoKey(f.noKey)
+	if config.Sessions == "" {
+		config.NoKey = api.NoKey(f.noKey)
+	}
 	if !hasImage {
 		config.Service.Command = args
 	}
 	if !set.Changed("keys") {
 		config.Keys = nil // those of the cluster
 	}
-	if problem := config.NoKey.Validate(); problem != nil {
+	if problem := api.NoKey(f.noKey).Validate(); problem != nil {
 		return exit.AsUsage(problem)
 	}
 	if set.Changed("state") {
@@ -163,6 +166,30 @@ func (f *devFlags) readCache(command *cobra.Command, hasService bool) error {
 	}
 	_, err := f.state.Read(command) // the members choose the default of --keys
 	return err
+}
+
+// readSessions reads --sessions. Without a command, such a cluster has no nodes at first, because key-value nodes have no sessions.
+func (f *devFlags) readSessions(command *cobra.Command, hasService bool) error {
+	config, isGiven := &f.config, command.Flags().Changed
+	add, err := f.state.Read(command)
+	switch config.Sessions = add.Sessions; {
+	case config.Sessions == "":
+		return nil
+	case err != nil:
+		return err
+	case isGiven("keys") || isGiven("no-key"):
+		return exit.Usage("--sessions takes the place of --keys and --no-key")
+	case config.Service.State() != api.StateNone:
+		return exit.Usage("--sessions is for a service whose state Stead does not move")
+	case !hasService && isGiven("nodes") && config.Nodes > 0:
+		return exit.Usage("with --sessions, --nodes needs the command of a server after --")
+	case !hasService:
+		config.Nodes = 0
+	}
+	if _, problem := add.Settings(); problem != nil {
+		return exit.AsUsage(problem)
+	}
+	return nil
 }
 
 // readWithoutService reads the flags of a cluster that has key-value nodes, or none. Only the latter can have key rules of its own.

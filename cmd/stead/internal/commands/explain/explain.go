@@ -2,6 +2,7 @@
 package explain
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -25,6 +26,7 @@ type explainFlags struct {
 const explainLong = `Show to which node a request would go, and why: the rule that finds its key, the slot of the key, and the node
 that holds the slot. The request is parsed as in a proxy. Rules and ring are the current ones of the control plane.
 If the cluster has several services, the command also shows which one gets the request, and by which route.
+In a service with sessions, it shows the tag of the request, the node with that tag, and the id that the server gets.
 
 The rules read keys as follows:
 
@@ -92,6 +94,10 @@ func explainRequest(s *connection.Session, method, target string, f explainFlags
 			return
 		}
 		t.Add("rule", found.Rule)
+		if found.Session != nil {
+			addSession(t, found)
+			return
+		}
 		t.Add("key", output.QuotedKey(found.Location))
 		t.Add("hex", found.KeyHex)
 		t.Add("hash", found.Hash)
@@ -101,6 +107,18 @@ func explainRequest(s *connection.Session, method, target string, f explainFlags
 		ring.AddReplicas(t, found.Location)
 		t.Add("why", found.Why)
 	})
+}
+
+func addSession(t *output.Table, found api.Explanation) {
+	t.Add("tag", found.Session.Tag)
+	if found.Session.ID != "" {
+		t.Add("id", found.Session.ID)
+	}
+	t.Add("ring", found.Version)
+	if node := found.Session.Node; node != nil {
+		t.Add("node", fmt.Sprintf("%s at %s, %s", node.ID, node.Address, node.Status))
+	}
+	t.Add("why", found.Why)
 }
 
 // findNode explains a request by the ring. If routes choose its service, a member does that, because only members know all hosts.

@@ -157,7 +157,7 @@ func (n *nodeStop) leave(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot drain %s: %w", n.id, err)
 	}
-	if err := nodes.AwaitDrained(n.session, n.id, changed); err != nil {
+	if err := nodes.AwaitDrained(n.session, n.id, changed, api.SessionsQuietDefault); err != nil {
 		return err
 	}
 	time.Sleep(removalDelay)

@@ -219,7 +219,8 @@ func weightCommand(o *connection.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "weight ID WEIGHT",
 		Short: fmt.Sprintf("Set a node's weight, %d to %d: its share of the slots relative to other nodes", api.WeightMin, api.WeightMax),
-		Long: `Set a node's weight: its share of the slots relative to other nodes. In mode none, nodes with on_down wait keep their
+		Long: `Set a node's weight: its share of the slots, or of the new sessions, relative to other nodes.
+In mode none, nodes with on_down wait keep their
 slots, because their state would stay behind. The command then says how many stead ring rebalance would move.`,
 		Args:              cobra.ExactArgs(2),
 		ValidArgsFunction: completeNode(o),

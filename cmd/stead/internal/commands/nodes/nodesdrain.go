@@ -23,6 +23,7 @@ const drainInterval = time.Second
 
 func drainCommand(o *connection.Flags) *cobra.Command {
 	var noWait bool
+	var quietFor time.Duration
 	command := &cobra.Command{
 		Use:   "drain ID",
 		Short: "Move all slots off a node",
@@ -33,6 +34,10 @@ command again to continue waiting.
 In mode none, the command waits for every listed proxy, because one that is cut off from the members goes on using the
 node. It fails after 20 s if a proxy sends no beats, unless its address refuses connections. If such a proxy is gone for
 good, take it off the list with stead proxies dismiss.
+
+In a service with sessions, the node keeps its sessions and gets no new ones. The command waits until no proxy has had a
+request for it for --quiet-for, and until its streams have closed. A proxy counts from its own start at the earliest.
+stead nodes remove ends the remaining sessions.
 
 If a node that should receive a slot is down for 10 s, another one is chosen. If there is none, the drain waits until
 you start or add a node; to accept fewer replicas instead, remove the node that is down. After a restore of the control
@@ -47,6 +52,9 @@ A node with on_down reset only lends its slots: stead nodes undrain returns them
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeNode(o),
 		RunE: runForNode(o, func(s *connection.Session, id api.NodeID, _ []string) error {
+			if quietFor < 0 {
+				return exit.Usage("--quiet-for must not be negative")
+			}
 			changed, err := s.Client.Drain(s.Context(), id)
 			if err != nil {
 				return err
@@ -55,17 +63,18 @@ A node with on_down reset only lends its slots: stead nodes undrain returns them
 			if err := changes.Print(s, changed, words); err != nil || noWait {
 				return err
 			}
-			return AwaitDrained(s, id, changed)
+			return AwaitDrained(s, id, changed, quietFor)
 		}),
 	}
 	command.Flags().BoolVar(&noWait, "no-wait", false, "do not wait until the node holds no slots")
+	command.Flags().DurationVar(&quietFor, "quiet-for", api.SessionsQuietDefault, "`duration` without a request after which the node's sessions count as over")
 	return command
 }
 
-// AwaitDrained shows the progress of a drain until the node holds no slots.
-func AwaitDrained(s *connection.Session, id api.NodeID, changed api.ChangeResponse) error {
+// AwaitDrained shows the progress of a drain until the node holds no slots, and any sessions have been quiet for some time.
+func AwaitDrained(s *connection.Session, id api.NodeID, changed api.ChangeResponse, quietFor time.Duration) error {
 	ctx, stop := context.WithCancel(s.Context())
-	d := &drainProgress{members: s.Client, out: s.Out, node: id, change: changed.Change, since: changed.Version, line: s.Out.Progress()}
+	d := &drainProgress{members: s.Client, out: s.Out, node: id, change: changed.Change, since: changed.Version, line: s.Out.Progress(), quietFor: quietFor}
 	feeds := make(chan api.SlotFeed)
 	var watching sync.WaitGroup
 	watching.Go(func() {
@@ -88,6 +97,10 @@ func AwaitDrained(s *connection.Session, id api.NodeID, changed api.ChangeRespon
 			fmt.Errorf("no longer waiting; the drain of %s continues", id),
 			fmt.Sprintf("to continue waiting: stead nodes drain %s; to end the drain: stead nodes undrain %s", id, id),
 		)
+	}
+	if d.sessions != nil {
+		s.Out.Say("%s has no streams, and its sessions have been quiet for %v", id, api.Duration(quietFor))
+		return nil
 	}
 	s.Out.Say("%s holds no slots", id)
 	tellFilesLeft(s, id)
@@ -114,6 +127,9 @@ type drainProgress struct {
 	change  api.ChangeID
 	since   api.Version // of the ring that has the drain; a member that lags behind may know none of the node's slots
 	line    *output.ProgressLine
+
+	quietFor time.Duration
+	sessions *sessionWait // nil unless the service has sessions
 
 	version   api.Version // of the last feed
 	handsOver bool
@@ -143,6 +159,7 @@ func (d *drainProgress) follow(ctx context.Context, feeds <-chan api.SlotFeed) e
 			d.applyFeed(feed)
 			isEmpty := len(d.held) == 0 && feed.Version.Compare(d.since) >= 0
 			if isEmpty && feed.Settings.State == api.StateNone {
+				d.beginSessionWait(feed.Settings)
 				return d.awaitRequests(ctx, feed.Version)
 			} else if isEmpty {
 				return nil

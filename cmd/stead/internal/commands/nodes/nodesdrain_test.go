@@ -46,7 +46,7 @@ func TestDrainWaits(t *testing.T) {
 		command := &cobra.Command{}
 		command.SetContext(ctx)
 		command.SetErr(&stderr)
-		err = AwaitDrained(connection.NewSession(command, made, output.AsTable), "n2", api.ChangeResponse{})
+		err = AwaitDrained(connection.NewSession(command, made, output.AsTable), "n2", api.ChangeResponse{}, 0)
 		if err == nil || err.Error() != want || exit.NextStep(err) != next {
 			t.Errorf("got %v (next %q), want %q", err, exit.NextStep(err), want)
 		}

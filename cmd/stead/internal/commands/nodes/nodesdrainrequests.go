@@ -99,6 +99,9 @@ func (d *drainProgress) findRequests(ctx context.Context, drained api.Version) (
 			obstacles = append(obstacles, fmt.Sprintf("proxy %s has %s", proxy.ID, output.Plural(int(requests), "request")))
 		}
 	}
+	if d.sessions != nil {
+		obstacles = append(obstacles, d.sessions.obstacles(list.Proxies, time.Now())...)
+	}
 	return obstacles, silent, nil
 }
 

@@ -70,3 +70,23 @@ func TestStandstillHasAReason(t *testing.T) {
 	f(true, "", "n2 has yet to move slot 5 to n1")
 	f(false, "", "start or add one")
 }
+
+func TestDrainWaitsForQuietSessions(t *testing.T) {
+	w, began := &sessionWait{node: "n2", quietFor: time.Minute}, time.Now()
+	idle := map[api.NodeID]int64{"n2": 0}
+	quiet := func(since time.Duration) api.Proxy {
+		return api.Proxy{InFlight: idle, Quiet: map[api.NodeID]api.Duration{"n2": api.Duration(since)}}
+	}
+	f := func(after time.Duration, want string, proxies ...api.Proxy) {
+		t.Helper()
+		if got := strings.Join(w.obstacles(proxies, began.Add(after)), "; "); got != want {
+			t.Errorf("after %v: got %q, want %q", after, got, want)
+		}
+	}
+	f(0, "", quiet(time.Hour), quiet(time.Minute))
+	f(0, "proxy p3 does not say when it last had a request there", quiet(time.Hour), api.Proxy{ID: "p3", InFlight: idle})
+	f(0, "its sessions have been quiet for 40s of 1m", quiet(time.Hour), api.Proxy{Ended: true, LastBeat: api.Duration(40 * time.Second)})
+	f(0, "its sessions have been quiet for 10s of 1m", quiet(time.Hour), quiet(10*time.Second))
+	f(30*time.Second, "its sessions have been quiet for 40s of 1m", quiet(time.Hour)) // the other proxy has left the list
+	f(50*time.Second, "", quiet(time.Hour))
+}

@@ -33,7 +33,7 @@ type controlFlags struct {
 
 var controlFlagGroups = []cli.FlagGroup{
 	{Title: "Usual flags", Names: "name data-dir listen raft-listen join expect tls-dir"},
-	{Title: "Settings of a new cluster", Names: "keys no-key state cache replicas slots groups service min-in-sync on-last-copy"},
+	{Title: "Settings of a new cluster", Names: "keys no-key sessions state cache replicas slots groups service min-in-sync on-last-copy"},
 	daemon.SecurityFlagGroup,
 	{Title: "Flags for the network", Names: "advertise raft-advertise node-cidr member-round-trip"},
 	{Title: "Flags for nodes and members that join or fail", Names: "plan-delay replace-after replace-last-after evict-share evict-window member-dead-after"},
@@ -54,7 +54,7 @@ func ControlCommand() *cobra.Command {
 settings. A member that has data finds the others without these flags.
 
 The settings are for a new cluster; an existing one keeps its own. They are: --service, --state, --cache, --keys,
---no-key, --slots, --groups, --replicas, --min-in-sync and --on-last-copy.`,
+--no-key, --sessions, --slots, --groups, --replicas, --min-in-sync and --on-last-copy.`,
 		Example: `  stead control --name c1 --data-dir /var/lib/stead
   stead control --name c1 --data-dir c1 --listen 10.0.0.1:7400 --raft-listen 10.0.0.1:7401 \
     --join 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400 --expect 3 \
@@ -158,9 +158,14 @@ func (f *controlFlags) settings(command *cobra.Command) (api.Settings, error) {
 	if command.Flags().Changed("slots") {
 		add.SlotBits = f.slots.Bits
 	}
-	settings, _ := add.Settings() // only Stateless can contradict other fields
-	settings.NoKey = api.NoKey(f.noKey)
-	if command.Flags().Changed("keys") {
+	settings, problem := add.Settings()
+	if problem != nil {
+		return settings, exit.AsUsage(problem)
+	}
+	if command.Flags().Changed("no-key") {
+		settings.NoKey = api.NoKey(f.noKey)
+	}
+	if command.Flags().Changed("keys") { // with sessions, these are the former rules, which the flags of a changed cluster still have
 		settings.Keys = f.config.Settings.Keys
 	}
 	return settings, nil

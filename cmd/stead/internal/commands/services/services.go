@@ -61,6 +61,8 @@ func describeState(service api.Service) string {
 	switch {
 	case service.Stateless:
 		return "stateless"
+	case service.Sessions != "":
+		return "sessions"
 	case service.Cache:
 		return "cache"
 	default:

@@ -39,6 +39,7 @@ func addCommand(o *connection.Flags) *cobra.Command {
 	command := &cobra.Command{
 		Use: "add NAME", Short: "Add a service", Long: addLong, Args: cobra.ExactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: `  stead services add notes --route notes.example.com --keys cookie:user
+  stead services add uploads --route example.com/files --sessions location:/files/
   stead services add assets --route example.com/assets --stateless
   stead services add images --route example.com/images,img.example.com --cache`,
 	}

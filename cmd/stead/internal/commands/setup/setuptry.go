@@ -181,7 +181,7 @@ func (k scratchKeys) try(creation slotclient.Request) (response trial.Response, 
 // aim returns a new key, and a request with it that the routes lead to the service.
 func (k scratchKeys) aim(view *ring.View, service api.ClusterID) (key string, request trial.Request, err error) {
 	rules := []api.KeyRule{{}}
-	if !view.Settings.IsStateless() {
+	if !view.Settings.IsStateless() && !view.Settings.HasSessions() {
 		var problem *api.Problem
 		if rules, problem = view.Settings.KeyRules(); problem != nil {
 			return "", request, problem

@@ -57,6 +57,10 @@ func (in *Input) checkSettings() error {
 	if control.Has("no-key") {
 		next.NoKey = api.NoKey(control.Get("no-key"))
 	}
+	if wanted := api.Sessions(control.Get("sessions")); control.Has("sessions") && c.Settings.HasSessions() && wanted != c.Settings.Sessions {
+		return spec.Mistake(control.Find("sessions").Line, "another value ends all sessions; if you mean it, "+
+			"first run: stead cluster set --force sessions=%s", wanted)
+	}
 	if c.Settings.MovesKeys(next) != "" && len(c.NodeList.Nodes) > 0 {
 		keys := cmp.Or(control.Get("keys"), strings.Join(next.Keys, ","))
 		return spec.Mistake(control.Find("keys").Line, "with these keys and no-key, requests may no longer find their state; if you mean it, "+

@@ -49,7 +49,7 @@ const (
 // Settings of the cluster, which members read only when they found it.
 var (
 	fixedSettings    = []string{"service", "state", "slots"}
-	changingSettings = []string{"keys", "no-key", "replicas", "min-in-sync", "on-last-copy", "cache"}
+	changingSettings = []string{"keys", "no-key", "replicas", "min-in-sync", "on-last-copy", "cache", "sessions"}
 )
 
 // Effect says what a process needs after its file has changed.

@@ -156,7 +156,7 @@ func (l *Layout) AddCommand() []string {
 // needsServices reports whether the file has what only clusters from api.ServicesLevel on can have.
 func (l *Layout) needsServices() bool {
 	routes, _ := l.Routes()
-	return len(l.Added) > 0 || len(routes) > 0
+	return len(l.Added) > 0 || len(routes) > 0 || l.Sections[spec.Control].Has("sessions")
 }
 
 // raiseLevel follows the upgrade of all processes. The level would rise by itself only a day later.

@@ -30,7 +30,7 @@ func settingsOf(c *Cluster) map[string]string {
 		"service": s.Service, "state": string(s.State), "slots": strconv.Itoa(1 << s.SlotBits),
 		"keys": strings.Join(s.Keys, ","), "no-key": string(s.NoKey),
 		"min-in-sync": minInSync, "on-last-copy": string(cmp.Or(s.OnLastCopy, api.OnLastCopyWait)),
-		"cache": strconv.FormatBool(s.Cache), "stateless": strconv.FormatBool(s.IsStateless()),
+		"cache": strconv.FormatBool(s.Cache), "stateless": strconv.FormatBool(s.IsStateless()), "sessions": string(s.Sessions.OrOff()),
 	}
 }
 
@@ -43,7 +43,9 @@ func (in *Input) storedKeys() []string {
 	return api.StoredKeyRulesAt(in.Cluster.Cluster.Level, control.Find("keys").Values, current)
 }
 
-var usualSettings = map[string]string{"no-key": string(api.NoKeyReject), "on-last-copy": string(api.OnLastCopyWait), "cache": "false"}
+var usualSettings = map[string]string{
+	"no-key": string(api.NoKeyReject), "on-last-copy": string(api.OnLastCopyWait), "cache": "false", "sessions": string(api.SessionsOff),
+}
 
 // changeSettings changes the cluster's settings that the file names. It follows a rise of the replicas and ends with a fall, as
 // min-in-sync requires.
@@ -54,6 +56,9 @@ func (c *clusterSettings) changeSettings() {
 	control, is := c.in.Sections[spec.Control], settingsOf(c.in.Cluster)
 	if control.Has("keys") && slices.Equal(c.in.storedKeys(), c.in.Cluster.Settings.Keys) {
 		is["keys"] = control.Get("keys") // the file may spell the same rules in another way
+	}
+	if c.in.Cluster.Settings.HasSessions() && !control.Has("no-key") {
+		is["no-key"] = usualSettings["no-key"] // it is only a former rule
 	}
 	if minimum := is["min-in-sync"]; !control.Has("min-in-sync") && minimum != "1" && minimum != spec.Auto {
 		c.plan.note("min-in-sync stays %s, which is not the default: %s does not name it", minimum, spec.FileName)
