@@ -94,3 +94,16 @@ func TestStatelessStreamOutlastsItsNodesSlots(t *testing.T) {
 		t.Errorf("the stream has %q: %v", rest, err)
 	}
 }
+
+func TestStatelessConnectionsHaveNoKey(t *testing.T) {
+	t.Parallel()
+	stateless := func(s *api.Settings) { s.Cache, s.Keys, s.NoKey = true, []string{}, api.NoKeyAny }
+	view := ringOfHosts(t, 1, stateless, startTLSGreeter(t, "n1"), startTLSGreeter(t, "n2"))
+	for _, key := range []func(*Config){byServerName, byClientIP} {
+		proxy := startWith(t, listingControl{newFakeControl(view), "acme"}, patient, key, func(c *Config) { c.FirstWait = never })
+		connect := func() string { return greeting(asClientOf("shop.acme.com", dialTCP(t, proxy, 7))) }
+		if both := connect() + connect(); both != "n1n2" && both != "n2n1" {
+			t.Errorf("two connections of one client get %q", both)
+		}
+	}
+}

@@ -58,7 +58,7 @@ var features = map[string]feature{
 	},
 	"several services": {
 		always: "TeamPage LifeOfService BackupOfService",
-		files:  "teampage servicesfaults servicesload severalservices",
+		files:  "teampage servicesfaults servicesload servicestls severalservices",
 		source: "internal/routetable cmd/stead/internal/commands/services",
 	},
 	"security": {
