@@ -85,8 +85,8 @@ func TestDrainWaitsForQuietSessions(t *testing.T) {
 	}
 	f(0, "", quiet(time.Hour), quiet(time.Minute))
 	f(0, "proxy p3 does not say when it last had a request there", quiet(time.Hour), api.Proxy{ID: "p3", InFlight: idle})
-	f(0, "its sessions have been quiet for 40s of 1m", quiet(time.Hour), api.Proxy{Ended: true, LastBeat: api.Duration(40 * time.Second)})
-	f(0, "its sessions have been quiet for 10s of 1m", quiet(time.Hour), quiet(10*time.Second))
-	f(30*time.Second, "its sessions have been quiet for 40s of 1m", quiet(time.Hour)) // the other proxy has left the list
+	f(0, "its sessions have been quiet for 40s of 1m0s", quiet(time.Hour), api.Proxy{Ended: true, LastBeat: api.Duration(40 * time.Second)})
+	f(0, "its sessions have been quiet for 10s of 1m0s", quiet(time.Hour), quiet(10*time.Second))
+	f(30*time.Second, "its sessions have been quiet for 40s of 1m0s", quiet(time.Hour)) // the other proxy has left the list
 	f(50*time.Second, "", quiet(time.Hour))
 }
