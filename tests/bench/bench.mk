@@ -50,6 +50,7 @@ bench-sizing: TEST := TestSizing ## memory, disk and CPU of a node for 100, 1,00
 bench-sleeping: TEST := TestPerKeySleeping ## 1,000, 10,000 and 100,000 sleeping keys with a program for each
 bench-deploy: TEST := TestDeploy ## a start and a request with and without a release; deploys of 100 MB to 100,000 sleeping keys
 bench-sign-up: TEST := TestSignUp ## from a sign-up's request to the tenant's first page, beside the program's own start, about half a minute
+bench-fresh-keys: TEST := TestFreshKeys ## Socket.IO with no-key=new, and the client of OpenAI with json-prefix: half a minute
 bench-greedy: TEST := TestGreedyTenant ## one program tries to take a node's memory, processes, CPU and /tmp, beside twenty that are served
 bench-keys: TEST := TestKeys ## the ten largest of 1,000,000 keys, a query over 10,000 databases, a copy of 10 MB
 bench-archive: TEST := TestArchive ## 100, 10,000 and 100,000 databases into a bucket and back, beside Litestream if it is installed: needs rclone
