@@ -27,7 +27,7 @@ type unit map[string][]string
 func readUnits(t *testing.T) map[string]unit {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(unitDir, "*.service"))
-	if err != nil || len(paths) != 6 {
+	if err != nil || len(paths) != 7 {
 		t.Fatalf("found %v, %v", paths, err)
 	}
 	units := map[string]unit{}
@@ -67,7 +67,9 @@ func commandOf(t *testing.T, line string) (command *cobra.Command, flags []strin
 
 // TestUnits: the units use only flags and variables that exist, and their time limit for stopping is longer than that of the process.
 func TestUnits(t *testing.T) {
-	for name, unit := range readUnits(t) {
+	units := readUnits(t)
+	delete(units, "stead-ports.service") // it runs nft
+	for name, unit := range units {
 		command, flags := commandOf(t, unit["ExecStart"][0])
 		if err := command.ParseFlags(flags); err != nil {
 			t.Errorf("%s: %v", name, err)
@@ -164,7 +166,7 @@ func localUnits(t *testing.T, dir string) (paths []string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		local := regexp.MustCompile(`(?m)^ExecStart=stead`).ReplaceAllLiteralString(string(raw), "ExecStart=/bin/true")
+		local := regexp.MustCompile(`(?m)^(Exec\w+)=(stead|nft)\b`).ReplaceAllString(string(raw), "$1=/bin/true")
 		local = regexp.MustCompile(`(?m)^BindsTo=.*$`).ReplaceAllLiteralString(local, "") // the service is the user's own
 		path := filepath.Join(dir, strings.Replace(name, "@.", "@n1.", 1))
 		if err := os.WriteFile(path, []byte(local), 0o600); err != nil {

@@ -124,6 +124,9 @@ func (s *scanner) registered(in expression, call *ast.CallExpr) []string {
 	if !isMethod || len(call.Args) != 2 || method.Sel.Name != "Handle" && method.Sel.Name != "HandleFunc" {
 		return nil
 	}
+	if types.ExprString(call.Args[0]) == "ctx" { // of a slog.Handler
+		return nil
+	}
 	if strings.HasSuffix(types.ExprString(call.Args[0]), "api.NodeKeysPath + route.Name") { // see keyRoutes
 		return nil
 	}
