@@ -1,5 +1,5 @@
-// Package integrity checks copies of SQLite databases with SQLite itself. It is the only package of the command that has an SQLite
-// library: nothing else can tell whether an index agrees with its table.
+// Package integrity checks copies of SQLite databases with SQLite itself. It has an SQLite library,
+// because nothing else can tell whether an index agrees with its table.
 //
 // A service may have functions, collations and virtual tables of its own, also under the names of SQLite's. What depends on them
 // cannot be checked, and is no reason to call a database damaged. The pages and all other tables are still checked.

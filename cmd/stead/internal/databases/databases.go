@@ -1,7 +1,7 @@
 // Package databases copies SQLite databases between files and a cluster whose sidecars replicate them: into the cluster from a machine
 // that a service leaves, and out of it. Both ways can be repeated: databases that are equal are skipped.
 // It does the same for the directories of keys that get a program each (directories.go), and puts files back that nodes have
-// set aside (putback.go).
+// set aside (putback.go). It also imports what package split makes of a single database (split.go).
 package databases
 
 import (

@@ -2,14 +2,12 @@ package importexport
 
 import (
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
-	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/databases"
 )
@@ -38,7 +36,7 @@ symbolic links. If it is killed, delete the files and directories .stead-export-
 // ExportCommand returns stead export.
 func ExportCommand() *cobra.Command {
 	keys := &keySelection{}
-	command := databasesCommand(&databases.Config{}, keys, &cobra.Command{
+	command := databasesCommand(&databases.Config{}, keys, &splitFlags{}, &cobra.Command{
 		Use:   "export [KEY...] [--out DIRECTORY | {--sqlite | --directories} PATTERN]",
 		Short: "Copy SQLite databases, or the directories of keys, out of the cluster",
 		Long:  exportLong,
@@ -91,25 +89,9 @@ func (k *keySelection) parse(pattern, directories string) (selection databases.S
 	return selection, err
 }
 
-// exportsDirectories reports whether the keys of the cluster are directories or databases. It refuses a cluster that has neither.
-func exportsDirectories(s *connection.Session) (bool, error) {
-	list, err := s.Client.Nodes(s.Context())
-	if err != nil {
-		return false, err
-	}
-	for _, node := range list.Nodes {
-		switch kind := node.Kind(); {
-		case kind.RunsPrograms():
-			return true, nil
-		case kind.Serves(api.KindSQLite):
-			return false, nil
-		}
-	}
-	if i := slices.IndexFunc(list.Nodes, func(node api.Node) bool { return node.Kind() != "" }); i >= 0 {
-		return false, exit.WithAdvice(
-			api.NewProblem(api.CodeUnsupported, "nodes of the kind %s have no databases or directories to export", list.Nodes[i].Kind().Describe()),
-			"read the key through your service, or keep its state under another key: stead keys copy",
-		)
-	}
-	return false, nil
+func errNothingToExport(kind string) error {
+	return exit.WithAdvice(
+		api.NewProblem(api.CodeUnsupported, "nodes of the kind %s have no databases or directories to export", kind),
+		"read the key through your service, or keep its state under another key: stead keys copy",
+	)
 }

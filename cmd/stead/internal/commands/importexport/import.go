@@ -35,16 +35,19 @@ The pattern may differ from that of the sidecars, but if one has a *, both need 
 
 // ImportCommand returns stead import.
 func ImportCommand() *cobra.Command {
-	config := &databases.Config{}
-	command := databasesCommand(config, &keySelection{}, &cobra.Command{
-		Use:   "import {--sqlite | --directories} PATTERN",
+	config, splitting := &databases.Config{}, &splitFlags{}
+	command := databasesCommand(config, &keySelection{}, splitting, &cobra.Command{
+		Use:   "import {--sqlite PATTERN | --directories PATTERN | --split FILE... --by TABLE.COLUMN}",
 		Short: "Bring SQLite databases, or the directories of keys, into the cluster",
-		Long:  importLong,
+		Long:  importLong + "\n\n" + splitLong,
 		Example: `  stead import --sqlite 'old/{key}.db' --dry-run
   stead import --sqlite 'old/{key}.db'
   stead import --sqlite 'old/{key}/*.db' --replace
-  stead import --directories 'old/{key}/'`,
+  stead import --directories 'old/{key}/'
+  stead import --split app.db --by tenants.id --copy plans --dry-run
+  stead import --split exported/*/app.db --by items.key`,
 	}, "imported", "`pattern` of the files, such as 'old/{key}.db' or 'old/{key}/*.db'", databases.Import, databases.ImportDirectories)
 	command.Flags().BoolVar(&config.DryRun, "dry-run", false, "check everything and say what would be imported, but change nothing")
+	splitting.addTo(command)
 	return command
 }

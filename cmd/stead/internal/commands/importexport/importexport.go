@@ -25,15 +25,20 @@ import (
 // listedMax is how many files of one kind a table names.
 const listedMax = 100
 
-// databasesCommand completes a command that copies databases. verb says what it has done with them.
+// databasesCommand completes a command that copies databases. verb says what it has done with them. Only an import sets the flags of splitting.
 func databasesCommand(
-	config *databases.Config, keys *keySelection, command *cobra.Command, verb, patternUsage string,
+	config *databases.Config, keys *keySelection, splitting *splitFlags, command *cobra.Command, verb, patternUsage string,
 	moveDatabases, moveDirectories func(context.Context, databases.Config) (databases.Result, error),
 ) *cobra.Command {
 	var text, directories string
-	command.Args = cobra.NoArgs
 	o := connection.AddFlags(command)
-	command.RunE = o.Run(func(s *connection.Session, _ []string) (err error) {
+	command.RunE = o.Run(func(s *connection.Session, args []string) (err error) {
+		if config.Parallel < 1 {
+			return exit.Usage("--parallel is at least 1, not %d", config.Parallel)
+		}
+		if len(splitting.Files) > 0 {
+			return splitting.run(s, o, config, args)
+		}
 		isDirectories, err := parsePatterns(s, config, keys, text, directories)
 		if err != nil {
 			return err
@@ -42,17 +47,11 @@ func databasesCommand(
 		if isDirectories {
 			move, noun = moveDirectories, "key"
 		}
-		nodes, closeResolver, err := o.NodesConfig(s)
+		closeNodes, err := connectNodes(s, o, config)
 		if err != nil {
 			return err
 		}
-		defer closeResolver()
-		view, err := s.Client.Ring(command.Context())
-		if err != nil {
-			return err
-		}
-		config.Nodes = slotclient.New(nodes, view)
-		defer config.Nodes.Close()
+		defer closeNodes()
 		line := output.NewProgressLine(command.ErrOrStderr())
 		if !s.Out.JSON {
 			config.Progress = showDatabases(line, noun)
@@ -62,7 +61,7 @@ func databasesCommand(
 		if err == nil && hasFilesBesideDatabases(s) {
 			s.Out.Say("keys of this cluster have databases and files: --sqlite copies only the first, --directories only the second")
 		}
-		return reportDatabases(s, result, verb, noun, err)
+		return report{result, verb, noun, result, func(*output.Table) {}}.print(s, err)
 	})
 	flags := command.Flags()
 	flags.StringVar(&text, "sqlite", "", patternUsage)
@@ -70,6 +69,44 @@ func databasesCommand(
 	flags.BoolVar(&config.Replace, "replace", false, "replace databases that exist with other content, or with --directories keys that exist")
 	flags.IntVar(&config.Parallel, "parallel", databases.ParallelDefault, "number of databases that are copied at once")
 	return command
+}
+
+// connectNodes completes a configuration with a client of the nodes.
+func connectNodes(s *connection.Session, o *connection.Options, config *databases.Config) (closeNodes func(), err error) {
+	nodes, closeResolver, err := o.NodesConfig(s)
+	if err != nil {
+		return nil, err
+	}
+	view, err := s.Client.Ring(s.Context())
+	if err != nil {
+		closeResolver()
+		return nil, err
+	}
+	config.Nodes = slotclient.New(nodes, view)
+	return func() {
+		config.Nodes.Close()
+		closeResolver()
+	}, nil
+}
+
+// hasDirectories reports whether the keys of the cluster are directories or databases. If they are neither, refuse gives the error.
+func hasDirectories(s *connection.Session, refuse func(kind string) error) (bool, error) {
+	list, err := s.Client.Nodes(s.Context())
+	if err != nil {
+		return false, err
+	}
+	for _, node := range list.Nodes {
+		switch kind := node.Kind(); {
+		case kind.RunsPrograms():
+			return true, nil
+		case kind.Serves(api.KindSQLite):
+			return false, nil
+		}
+	}
+	if i := slices.IndexFunc(list.Nodes, func(node api.Node) bool { return node.Kind() != "" }); i >= 0 {
+		return false, refuse(list.Nodes[i].Kind().Describe())
+	}
+	return false, nil
 }
 
 // parsePatterns completes a configuration with the values of --sqlite and --directories, and reports whether directories are copied.
@@ -82,10 +119,8 @@ func parsePatterns(s *connection.Session, config *databases.Config, keys *keySel
 		return false, exit.Usage("either --sqlite or --directories is required")
 	case strings.Contains(directories, "*"):
 		return false, exit.Usage("the pattern of directories has no *: all files of a key are copied")
-	case config.Parallel < 1:
-		return false, exit.Usage("--parallel is at least 1, not %d", config.Parallel)
 	case config.ChoosePattern:
-		return exportsDirectories(s)
+		return hasDirectories(s, errNothingToExport)
 	case config.Path == "":
 		if config.Pattern, err = dbpath.ParsePattern(text + directories); err != nil {
 			return false, exit.AsUsage(err)
@@ -100,8 +135,17 @@ func hasFilesBesideDatabases(s *connection.Session) bool {
 	return slices.ContainsFunc(list.Nodes, func(node api.Node) bool { return node.Kind().Serves(api.KindSQLiteFiles) })
 }
 
-// reportDatabases prints the result of an import or export, and returns an error if databases are missing.
-func reportDatabases(s *connection.Session, result databases.Result, verb, noun string, err error) error {
+// report is the result of an import or export.
+type report struct {
+	result     databases.Result
+	verb, noun string
+	json       any                 // what -o json prints
+	drawFirst  func(*output.Table) // adds the first lines of the table
+}
+
+// print prints the result, and returns an error if databases are missing.
+func (r report) print(s *connection.Session, err error) error {
+	result, verb, noun := r.result, r.verb, r.noun
 	isInterrupted := s.Context().Err() != nil
 	if err != nil && !isInterrupted {
 		var skipped output.Table
@@ -117,7 +161,11 @@ func reportDatabases(s *connection.Session, result databases.Result, verb, noun 
 	for _, d := range result.Unchecked {
 		s.Out.Say("%s", strings.Map(output.WithoutControls, fmt.Sprintf("%s %s %s, but %s", d.Path, was, verb, d.Detail)))
 	}
-	if err := s.Out.Print(result, func(t *output.Table) { drawDatabases(t, result, verb, noun) }); err != nil {
+	draw := func(t *output.Table) {
+		r.drawFirst(t)
+		drawDatabases(t, result, verb, noun)
+	}
+	if err := s.Out.Print(r.json, draw); err != nil {
 		return err
 	}
 	switch missing := len(result.Failed); {
