@@ -72,7 +72,7 @@ func databasesCommand(
 }
 
 // connectNodes completes a configuration with a client of the nodes.
-func connectNodes(s *connection.Session, o *connection.Options, config *databases.Config) (closeNodes func(), err error) {
+func connectNodes(s *connection.Session, o *connection.Flags, config *databases.Config) (closeNodes func(), err error) {
 	nodes, closeResolver, err := o.NodesConfig(s)
 	if err != nil {
 		return nil, err

@@ -78,7 +78,7 @@ func (f *splitFlags) checkArguments(command *cobra.Command, args []string) error
 }
 
 // run splits and imports the files.
-func (f *splitFlags) run(s *connection.Session, o *connection.Options, config *databases.Config, moreFiles []string) (err error) {
+func (f *splitFlags) run(s *connection.Session, o *connection.Flags, config *databases.Config, moreFiles []string) (err error) {
 	closeNodes, err := connectNodes(s, o, config)
 	if err != nil {
 		return err

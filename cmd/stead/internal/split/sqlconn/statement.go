@@ -58,7 +58,9 @@ type Statement struct {
 
 // Prepare compiles the first statement of a text.
 func (c *Conn) Prepare(sql string) (*Statement, error) {
-	handle, err := c.call(func(out uintptr, texts []uintptr) int32 { return sqlite3.Xsqlite3_prepare_v2(c.tls, c.db, texts[0], -1, out, 0) }, sql)
+	handle, err := c.call(func(out uintptr, texts []uintptr) int32 {
+		return sqlite3.Xsqlite3_prepare_v2(c.tls, c.db, texts[0], -1, out, 0)
+	}, sql)
 	if err != nil {
 		return nil, err
 	}
