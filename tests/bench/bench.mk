@@ -32,6 +32,7 @@ bench-floating: TEST := TestFloatingAddresses ## a floating address when its hol
 bench-values: TEST := TestLargeValues ## small values while values of 16 MiB are written, some minutes
 bench-disk: TEST := TestDiskSpace ## disk space while the same keys are written again and again, and after they are deleted, some minutes
 bench-import: TEST := TestImport ## 2 GB of SQLite databases into a cluster and out again, some minutes
+bench-split: TEST := TestSplit ## one SQLite database of 100 MB and of 1 GB into 64 and 10,000, beside a dump and reload, some minutes
 bench-restarts: TEST := TestRestarts ## restarts of all nodes, a join and a drain: at a distance, over a narrow link, with twenty nodes: root on Linux
 bench-scale: TEST := TestScale ## ten times the keys, values, slots and nodes beside the usual ones
 bench-history: TEST := TestHistoryMemory ## the memory of members with 10,000 versions of the ring, some minutes
