@@ -79,7 +79,7 @@ var features = map[string]feature{
 	},
 	"SQLite and hooks": {
 		always: "SQLiteMoves HooksMove KeysSQL ImportDatabases CrashAmongOtherKeys",
-		files:  "services sqlitefaults keysql importdatabases suspects notesexample",
+		files:  "services sqlitefaults keysql importdatabases importsplit suspects notesexample",
 		source: "nodesvc/internal/state/sqlite nodesvc/internal/state/hooks nodesvc/internal/state/sqlquery " +
 			"nodesvc/internal/state/crosswrites nodesvc/internal/supervision/suspects cmd/stead/internal/databases",
 	},
