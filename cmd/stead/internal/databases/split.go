@@ -45,11 +45,11 @@ func ImportSplit(ctx context.Context, config SplitConfig) (result SplitResult, e
 	if err := config.checkTarget(ctx, r); err != nil {
 		return result, err
 	}
-	dir, err := os.MkdirTemp(config.TempDir, "stead-split-")
+	dir, removeDir, err := newSplitDir(config.TempDir)
 	if err != nil {
 		return result, err
 	}
-	defer os.RemoveAll(dir)
+	defer removeDir()
 	r.TempDir = dir
 	sources, err := copySources(ctx, dir, config.Files)
 	if err != nil {

@@ -45,3 +45,18 @@ func TestSourceOfSplitChanges(t *testing.T) {
 	f("UPDATE t SET v = 3", false, 0, "app.db has changed")
 	f("UPDATE t SET v = 3", true, 2, "app.db has changed")
 }
+
+func TestOnlyAbandonedSplitsAreDeleted(t *testing.T) {
+	parent := t.TempDir()
+	running, remove, err := newSplitDir(parent)
+	must(t, err)
+	defer remove()
+	killed, other := filepath.Join(parent, splitDirPrefix+"1"), filepath.Join(parent, splitDirPrefix+"notes")
+	must(t, errors.Join(os.Mkdir(killed, 0o700), os.WriteFile(filepath.Join(killed, splitLockName), nil, 0o600), os.Mkdir(other, 0o700)))
+	_, remove, err = newSplitDir(parent)
+	must(t, err)
+	remove()
+	if !exists(running) || exists(killed) || !exists(other) {
+		t.Errorf("what exists: running %t, killed %t, other %t", exists(running), exists(killed), exists(other))
+	}
+}

@@ -138,8 +138,9 @@ func drawSplit(t *output.Table, result split.Result) {
 func showSplit(line *output.ProgressLine) func(split.Progress) {
 	var last time.Time
 	return func(p split.Progress) {
-		if now := time.Now(); now.Sub(last) >= output.DrawInterval || p.Done == p.Total {
-			last = now
+		isDue := time.Since(last) >= output.DrawInterval || p.Done == p.Total
+		if isDue && p.Total > 0 {
+			last = time.Now()
 			text := fmt.Sprintf("read %d of %s", p.Done, output.Plural(int(p.Total), "row"))
 			if p.Step == split.Writing {
 				text = fmt.Sprintf("wrote and checked %d of %s", p.Done, output.Plural(int(p.Total), "database"))
