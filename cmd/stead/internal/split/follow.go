@@ -116,7 +116,8 @@ func (r *reader) checkPair(t *table, l link, row *sqlconn.Statement) error {
 	if isCrossing := childErr == nil && parentErr == nil && child != parent; !isCrossing {
 		return nil
 	}
-	advice := fmt.Sprintf("if all need the rows of %s, give it to them with --copy %[1]s; otherwise change the row, or choose other columns for --by", l.parent.name)
+	advice := fmt.Sprintf("if all need the rows of %s, give it to them with --copy %[1]s; otherwise change the row, or choose other columns for --by",
+		l.parent.name)
 	if l.parent == t {
 		advice = "change the row, or choose another column for --by"
 	}

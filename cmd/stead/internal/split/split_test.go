@@ -106,7 +106,8 @@ func TestWhatSurvives(t *testing.T) {
 			"SELECT hex(v) FROM t\nPRAGMA encoding\nPRAGMA page_size\nPRAGMA auto_vacuum\nPRAGMA user_version\nPRAGMA application_id",
 			"é: FFFEFEFF00D8D800 "+encoding+" 512 2 -7 9")
 	}
-	f("by tenants.id; copy plans", tenants+`CREATE TABLE notes (id TEXT PRIMARY KEY COLLATE NOCASE, plan REFERENCES plans, up REFERENCES notes, t REFERENCES tenants)
+	f("by tenants.id; copy plans",
+		tenants+`CREATE TABLE notes (id TEXT PRIMARY KEY COLLATE NOCASE, plan REFERENCES plans, up REFERENCES notes, t REFERENCES tenants)
 		CREATE TABLE plans (id INTEGER PRIMARY KEY)
 		CREATE TABLE tags (note REFERENCES NOTES (id), tag, PRIMARY KEY (note, tag)) WITHOUT ROWID
 		INSERT INTO plans VALUES (5)
