@@ -44,6 +44,9 @@ func addCommand(o *connection.Flags) *cobra.Command {
   stead services add images --route example.com/images,img.example.com --cache`,
 	}
 	read := AddFlags(command)
+	cli.GroupFlags(command,
+		cli.FlagGroup{Title: "Flags for requests", Names: "route keys no-key sessions stateless cache"},
+		cli.FlagGroup{Title: "Flags for state", Names: "state replicas min-in-sync on-last-copy slots groups"})
 	command.RunE = o.Run(func(s *connection.Session, args []string) error {
 		add, err := read(args[0])
 		if err != nil {
