@@ -17,6 +17,9 @@ const roundsMax = 100
 func (r *reader) inheritKeys() error {
 	open := slices.DeleteFunc(r.schema.divided(), func(t *table) bool { return !t.follows() })
 	left := slices.Clone(r.counts)
+	if err := r.conn.Exec("PRAGMA temp.journal_mode = OFF", "PRAGMA temp.cache_size = -24576"); err != nil { // by default it has no cache
+		return err
+	}
 	for _, t := range open {
 		if err := r.conn.Exec(t.createKeysSQL()); err != nil {
 			return err
