@@ -152,7 +152,7 @@ func agree(t *testing.T, text, pattern string, err error) {
 // TestEveryMessageIsDescribed checks that every message of package api is in the document.
 func TestEveryMessageIsDescribed(t *testing.T) {
 	doc := generate(t)
-	notMessages := []string{"KeyRule", "CodeInfo", "SnapshotInfo", "SnapshotSchedule", "Alarms", "Refusal", // of nodes, not of the control plane
+	notMessages := []string{"KeyRule", "SessionRule", "CodeInfo", "SnapshotInfo", "SnapshotSchedule", "Alarms", "Refusal", // of nodes, not of the control plane
 		"SlotCheck", "ReplicaDigest", "FilesCheck", "KeyList", "KeyChange", "Exec", "ExecEvent", "KeySettingsChange", "KeyRollback", "KeptFile", // the same
 		"Shell", "ShellInput", "WindowSize", "AlarmAction", "PausedSlots", "PurgeResult", // the same, and of proxies
 		"RestoreMoment", "ArchiveHistoryQuery", // a part of RestoreRequest, and the parameters of a query
