@@ -43,7 +43,7 @@ func RequestFor(settings api.Settings, request api.JobRequest, key []byte) (api.
 		return alarm, api.NewProblem(api.CodeBadKey, "the request does not have the key: %s", cmp.Or(problem.Detail, problem.Title))
 	case err != nil:
 		return alarm, api.NewProblem(api.CodeBadKey, "the request does not have the key: %v", err)
-	case !bytes.Equal(found, key):
+	case !bytes.Equal(settings.Groups.Of(found), key):
 		return alarm, api.NewProblem(api.CodeBadKey, "by the rule %s, the request is for the key %q", settings.Keys[rule], api.Truncate(string(found))).
 			WithNext("write %s in the path, and leave the key out of headers and body", api.JobKeyPlaceholder)
 	}

@@ -27,3 +27,12 @@ func TestRequestFor(t *testing.T) {
 	f("header:Tenant url", "/migrate", "acme", "/migrate map[Tenant:acme]")
 	f("url", "/migrate", "example.com/a", "bad_key")
 }
+
+func TestRequestForGroup(t *testing.T) {
+	settings := api.Settings{Keys: []string{"path:/kv/{key}"}, Groups: 10}
+	for path, isAccepted := range map[string]bool{"/kv/{key}": true, "/kv/acme": true, "/kv/group-03-of-10": false} {
+		if _, problem := RequestFor(settings, api.JobRequest{Path: path}, []byte("group-02-of-10")); (problem == nil) != isAccepted {
+			t.Errorf("%s: %v", path, problem)
+		}
+	}
+}

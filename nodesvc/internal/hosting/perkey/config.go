@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network/reach"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
+	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
 	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
@@ -218,5 +219,14 @@ func (c *Config) slotOf(key []byte) (api.Slot, error) {
 	if view == nil {
 		return 0, api.NewProblem(api.CodeNoRing, "the node has not received a ring yet")
 	}
+	if problem := limits.CheckGroup(view.Settings.Groups, key); problem != nil {
+		return 0, problem
+	}
 	return view.Slot(key), nil
+}
+
+// isGroup reports whether a key is a group, which exists without being created. It gets its directory when something first needs one.
+func (c *Config) isGroup(key []byte) bool {
+	view := c.Node.View()
+	return view != nil && view.Settings.Groups.Has(key)
 }

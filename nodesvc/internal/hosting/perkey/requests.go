@@ -81,8 +81,8 @@ func (q *Requests) join(r *gate.Request) (a *activation, hasJoined bool, err err
 	return q.roster.join(r.Key, r.Slot, mayCreate, r.HTTP.Header[api.HeaderJob] != nil)
 }
 
-// checkKnown returns an error for a key that does not exist, once the replicas have confirmed that. With CreateOnRequest, an alarm may
-// create its key, unless it was deleted with the key while it waited.
+// checkKnown returns an error for a key that does not exist, once the replicas have confirmed that. With CreateOnRequest or for a group, the
+// request or alarm may create its key, unless it was deleted with the key while it waited.
 func (q *Requests) checkKnown(r *gate.Request) (mayCreate bool, err error) {
 	check := func() error {
 		version, err := q.config.Store.DirectoryVersion(r.Slot, r.Key)
@@ -94,7 +94,7 @@ func (q *Requests) checkKnown(r *gate.Request) (mayCreate bool, err error) {
 	if check() == nil || q.dirs.Local.IsLastCopy(r.Slot, r.Key) {
 		return false, nil
 	}
-	if q.config.CreateOnRequest {
+	if q.config.CreateOnRequest || q.config.isGroup(r.Key) {
 		return true, guard.BeginAlarm(r.HTTP)
 	}
 	return false, q.config.Node.Read(r.HTTP.Context(), r.Key, check)

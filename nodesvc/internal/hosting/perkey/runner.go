@@ -25,18 +25,22 @@ type runner struct {
 
 // place puts the key's directory in place. With mayCreate, it first creates a key that does not exist.
 func (n *runner) place(a *activation, mayCreate bool) error {
-	version, err := n.config.Store.DirectoryVersion(a.slot, a.key)
-	switch {
-	case err != nil:
+	if err := n.require(a, mayCreate); err != nil {
 		return err
-	case version == 0 && !mayCreate:
-		return errUnknown()
-	case version == 0:
-		if err := n.template.create(a, false, nil); err != nil {
-			return err
-		}
 	}
 	return a.files.place()
+}
+
+// require returns an error unless the store has the key's directory. It creates that of a group, and with mayCreate that of any key.
+func (n *runner) require(a *activation, mayCreate bool) error {
+	switch version, err := n.config.Store.DirectoryVersion(a.slot, a.key); {
+	case err != nil || version != 0:
+		return err
+	case mayCreate || n.config.isGroup(a.key):
+		return n.template.create(a, false, nil)
+	default:
+		return errUnknown()
+	}
 }
 
 // chooseRelease gives the activation its release, and returns the recipe: for an operator's command, or with nil for the key's program.

@@ -16,6 +16,11 @@ func (k *Keeper) Set(ctx context.Context, key []byte, change api.KeySettingsChan
 		if err := keyops.CheckLife(ctx); err != nil {
 			return err
 		}
+		if k.config.isGroup(key) {
+			if err := k.runner.require(a, true); err != nil {
+				return err
+			}
+		}
 		k.roster.forgive(a.key)
 		return k.config.Releases.Set(a.held, a.slot, key, change)
 	})

@@ -50,7 +50,7 @@ func (s Routes) showOutput(w http.ResponseWriter, r *http.Request) error {
 		}
 		log.Node = s.Responder.Node.ID()
 		version, err := s.Store.DirectoryVersion(slot, key)
-		if err == nil && version == 0 && len(log.Lines) == 0 {
+		if err == nil && version == 0 && len(log.Lines) == 0 && !s.Responder.Node.View().Settings.Groups.Has(key) {
 			err = api.NewProblem(api.CodeKeyUnknown, "the key has no directory").WithNext("list the keys: stead keys")
 		}
 		return log, err

@@ -92,7 +92,7 @@ func addKey(view *ring.View, key []byte, alarm *api.Alarm) *api.Problem {
 		return nil
 	case err != nil:
 		return endpoint.ProblemOf(err)
-	case !bytes.Equal(found, key):
+	case !bytes.Equal(view.Settings.Groups.Of(found), key):
 		return api.NewProblem(api.CodeInvalid, "the request has the key %q by the rule %s, but the alarm is for %q",
 			api.Truncate(string(found)), view.Settings.Keys[rule], api.Truncate(string(key)))
 	default:

@@ -28,3 +28,12 @@ func TestAddKeyWithURLRule(t *testing.T) {
 	f("url", "/b", "example.com/a", "invalid")
 	f("header:Tenant url", "/b", "acme", "map[Tenant:acme]")
 }
+
+func TestAlarmOfGroupNamesOneOfItsKeys(t *testing.T) {
+	view := &ring.View{Settings: api.Settings{Keys: []string{"path:/kv/{key}"}, Groups: 10}}
+	for group, isAccepted := range map[string]bool{"group-02-of-10": true, "group-03-of-10": false} {
+		if problem := addKey(view, []byte(group), &api.Alarm{Path: "/kv/acme"}); (problem == nil) != isAccepted {
+			t.Errorf("an alarm of %s for acme: %v", group, problem)
+		}
+	}
+}

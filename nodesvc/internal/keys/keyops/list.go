@@ -166,5 +166,11 @@ func (s *keyListing) read(ctx context.Context, slot api.Slot, into *keylist.Firs
 		}
 		into.Add(entry)
 	}
+	if groups := s.Node.View().Settings.Groups; total.Keys == 0 && int(slot) < int(groups) { // a group exists before it has state
+		if name := groups.AppendName(nil, int(slot)); bytes.HasPrefix(name, s.query.Prefix) {
+			total.Keys++
+			into.Add(keylist.Entry{Key: name, Slot: slot})
+		}
+	}
 	return total, nil
 }

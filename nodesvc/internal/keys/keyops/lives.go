@@ -56,7 +56,8 @@ func (o *Operations) serveLife(w http.ResponseWriter, r *http.Request) error {
 		return problem
 	}
 	var found keychange.Life
-	err := o.Node.Read(r.Context(), key, func() (err error) {
+	holder := o.Node.View().Settings.Groups.Of(key) // a host can be listed for one of a group's keys, which has no life
+	err := o.Node.Read(r.Context(), holder, func() (err error) {
 		slot := o.Node.View().Slot(key)
 		found.Life, err = o.LifeOf(service, slot, key)
 		if found.Life == api.LifeUnnamed && err == nil && o.Settings != nil {

@@ -64,6 +64,14 @@ func (r *Restrictions) IsReserved(key []byte) bool {
 	return releasecall.IsPieceKey(key) && r.Programs().Revision > 0 || r.HasAnnexes && annexkey.Is(key)
 }
 
+// CheckGroup refuses a key that can have no state in a service with groups.
+func CheckGroup(groups api.Groups, key []byte) *api.Problem {
+	if groups == 0 || releasecall.IsPieceKey(key) || annexkey.Is(key) {
+		return nil
+	}
+	return groups.Check(key)
+}
+
 // Revision returns what a heartbeat says about the list.
 func (r *Restrictions) Revision() *uint64 { return &r.current.Load().revision }
 

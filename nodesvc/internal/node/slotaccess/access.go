@@ -57,6 +57,9 @@ func (a *Access) slotOf(ctx context.Context, key []byte) (slot api.Slot, foreign
 	if view == nil {
 		return 0, false, endpoint.NoRing()
 	}
+	if problem := limits.CheckGroup(view.Settings.Groups, key); problem != nil {
+		return 0, false, problem
+	}
 	slot = view.Slot(key)
 	return slot, c != nil && c.Route.Key != nil && slot != c.Route.Slot, nil
 }
