@@ -48,7 +48,7 @@ func (b *beats) Beat(id api.NodeID, beat api.Beat, now time.Time) *api.Problem {
 		return api.NewProblem(api.CodeUnknownSession, "node %s has registered again since this session began", id).InField("session").WithNext("register again: POST /v1/nodes")
 	}
 	if leader := b.local.leading.Load(); leader != nil {
-		if problem := leader.builds.recordNode(node, beat); problem != nil {
+		if problem := leader.builds.recordNode(node, beat, b.local.State().Settings); problem != nil {
 			return problem
 		}
 	}

@@ -24,20 +24,25 @@ type buildWatch struct {
 	watch    *upgrade.Watch // nil if the cluster has the highest level
 	next     *api.NextLevel
 	looked   time.Time
-	oldNodes map[api.NodeID]string // the nonces of the processes that are too old
+	oldNodes map[api.NodeID]oldProcess
+}
+
+// oldProcess is the process of a node that is too old.
+type oldProcess struct {
+	nonce   string
+	refusal *api.Problem
 }
 
 // recordNode takes the build from a node's beat, and refuses a node that is too old. That node registers again, and checkNode ends it.
-func (w *buildWatch) recordNode(node *ringstate.Node, beat api.Beat) *api.Problem {
+func (w *buildWatch) recordNode(node *ringstate.Node, beat api.Beat, settings api.Settings) *api.Problem {
 	registration := node.Registration
 	if nodeadvice.IsByHand(registration) || beat.Load == nil { // only a regular beat has the level
 		return nil
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if beat.Level < w.oldest {
-		w.oldNodes[registration.ID] = registration.Nonce
-		refusal := api.TooOld("node " + string(registration.ID))
+	if refusal := w.checkLevel(registration.ID, beat.Level, settings); refusal != nil {
+		w.oldNodes[registration.ID] = oldProcess{registration.Nonce, refusal}
 		return api.NewProblem(api.CodeUnknownSession, "%s", refusal.Detail).WithNext("%s", refusal.Next)
 	}
 	if w.watch != nil {
@@ -46,12 +51,24 @@ func (w *buildWatch) recordNode(node *ringstate.Node, beat api.Beat) *api.Proble
 	return nil
 }
 
+// checkLevel refuses a node whose build cannot run in a service with these settings.
+func (w *buildWatch) checkLevel(id api.NodeID, level int, settings api.Settings) *api.Problem {
+	switch {
+	case level < w.oldest:
+		return api.TooOld("node " + string(id))
+	case level < api.GroupsLevel && settings.Groups != 0:
+		return api.NewProblem(api.CodeUnsupported, "the release of node %s does not know the setting groups", id).WithNext("replace its binary")
+	default:
+		return nil
+	}
+}
+
 // checkNode refuses the registration of a process whose beat has shown that it is too old.
 func (w *buildWatch) checkNode(registration api.Registration) *api.Problem {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if nonce, isKnown := w.oldNodes[registration.ID]; isKnown && nonce == registration.Nonce {
-		return api.TooOld("node " + string(registration.ID))
+	if old, isKnown := w.oldNodes[registration.ID]; isKnown && old.nonce == registration.Nonce {
+		return old.refusal
 	}
 	return nil
 }
@@ -86,7 +103,7 @@ func (b *beats) NextLevel() *api.NextLevel {
 
 // watchBuilds continues the wait of the previous leader.
 func (l *leader) watchBuilds() {
-	l.builds.oldest, l.builds.oldNodes = l.config.levelOldest(), make(map[api.NodeID]string)
+	l.builds.oldest, l.builds.oldNodes = l.config.levelOldest(), make(map[api.NodeID]oldProcess)
 	if state := l.local.State(); state.Level < api.LevelSupported && !state.Settings.Added {
 		known, began := l.roster.upgrade()
 		l.builds.watch = upgrade.NewWatch(api.LevelSupported, known, began)

@@ -123,6 +123,19 @@ func TestRaiseEndsTheHold(t *testing.T) {
 	f(api.LevelSupported, false)
 }
 
+func TestGroupsNeedNodesThatKnowThem(t *testing.T) {
+	watch := buildWatch{oldest: api.LevelOldest}
+	f := func(level int, groups api.Groups, isRefused bool) {
+		t.Helper()
+		if problem := watch.checkLevel("n1", level, api.Settings{Groups: groups}); (problem != nil) != isRefused {
+			t.Errorf("level %d with %d groups: %v", level, groups, problem)
+		}
+	}
+	f(api.GroupsLevel-1, 0, false)
+	f(api.GroupsLevel-1, 8, true)
+	f(api.GroupsLevel, 8, false)
+}
+
 func TestOldNodeIsRefused(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

@@ -104,12 +104,14 @@ func checkRing(f *Facts, r *report) {
 	}
 	isLending := slices.ContainsFunc(f.Nodes.Nodes, func(node api.Node) bool { return node.Lent > 0 })
 	mayBeUneven := isLending || anyDown(f) || anyBrokenLinks(f) || slotsWait(f) || slotsInUse(f) > 0 || slices.ContainsFunc(f.Nodes.Nodes, isUnsteady)
-	if skew > skewMax && !mayBeUneven && !f.Cluster.Settings.HasSessions() {
+	hasGroups := f.Cluster.Settings.Groups != 0 // the slots of groups and the empty slots are shared out separately, so each share is rounded twice
+	isRounded := hasGroups && float64(worst.Slots)*(1-1/skew) < 2
+	if skew > skewMax && !mayBeUneven && !isRounded && !f.Cluster.Settings.HasSessions() {
 		// The node has more than [skewMax] times its share. Stead also gives a node with a small disk less than its share, because moves
 		// fill at most 80 % of the space that a node can use for slots.
 		r.warn(rebalanceAdvice(f), "%s holds %d slots, %.2f times its share by weight", worst.ID, worst.Slots, skew)
 	}
-	if each := slots / len(f.Nodes.Nodes); each < slotsFew {
+	if each := slots / len(f.Nodes.Nodes); each < slotsFew && !hasGroups {
 		// There are fewer than [slotsFew] slots for each node. The cluster still works.
 		r.warn(fewSlotsAdvice(slots, len(f.Nodes.Nodes)), "%d slots for %d nodes is %d each: their shares cannot be exact", slots, len(f.Nodes.Nodes), each)
 	}

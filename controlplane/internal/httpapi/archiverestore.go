@@ -42,6 +42,9 @@ func (g *restoreRoutes) keyHistory(w http.ResponseWriter, r *http.Request) error
 	if problem != nil {
 		return problem
 	}
+	if problem := checkGroups(g.replica.State(), api.EncodeKey(key)); problem != nil {
+		return problem
+	}
 	query, problem := parseHistoryQuery(r.URL.Query())
 	if problem != nil {
 		return problem
@@ -101,7 +104,9 @@ func (g *restoreRoutes) plan(w http.ResponseWriter, r *http.Request) error {
 	return respondWithProgress(w, r, func(progress func(api.KeyProgress)) (any, error) {
 		plans, erasing := keychange.PlanRestores(ctx, nodes, asked, progress), g.erasing()
 		for i, plan := range plans {
-			if key, _ := api.DecodeKey(plan.Key); erasing[api.EncodeKey(key)] != nil { // a key has several encodings
+			if problem := checkGroups(g.replica.State(), plan.Key, asked.As); problem != nil {
+				plans[i] = api.RestorePlan{Key: plan.Key, Problem: problem}
+			} else if key, _ := api.DecodeKey(plan.Key); erasing[api.EncodeKey(key)] != nil { // a key has several encodings
 				plans[i] = api.RestorePlan{Key: plan.Key, Problem: erasing[api.EncodeKey(key)]}
 			}
 		}

@@ -38,6 +38,9 @@ type keyEntry struct {
 
 // begin adds an entry, before anything is changed. All readers see the cause, and only operators the keys, which are encoded.
 func (h keyHistory) begin(w http.ResponseWriter, r *http.Request, aim *keyAim, cause string, keys ...string) (*keyEntry, error) {
+	if problem := checkGroups(h.commands.replica.State(), keys...); problem != nil {
+		return nil, problem
+	}
 	entry := &keyEntry{history: h, request: r}
 	begun, err := aim.begin(w, r, history.RecordKeyChange{Cause: cause, Keys: strings.Join(keys, " ")}, func(id api.ChangeID) bool {
 		earlier, gone := h.commands.replica.State().History().Change(id)

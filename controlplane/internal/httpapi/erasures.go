@@ -49,6 +49,9 @@ func (g *erasureRoutes) eraseKey(w http.ResponseWriter, r *http.Request) error {
 	if problem != nil {
 		return problem
 	}
+	if problem := checkGroups(g.replica.State(), asked.Key); problem != nil {
+		return problem
+	}
 	ctx, nodes, err := g.nodes.forRequest(r)
 	if err != nil {
 		return err

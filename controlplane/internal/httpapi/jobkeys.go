@@ -51,6 +51,9 @@ func (g *jobRoutes) addKeys(w http.ResponseWriter, r *http.Request) error {
 		if err != nil {
 			return api.NewProblem(api.CodeBadKey, "%q is %v", api.Truncate(encoded), err).InField("keys")
 		}
+		if problem := nodes.View().Settings.Groups.Check(key); problem != nil {
+			return problem
+		}
 		slot := nodes.View().Slot(key)
 		request.Keys[slot] = append(request.Keys[slot], key)
 	}

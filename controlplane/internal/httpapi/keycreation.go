@@ -86,6 +86,9 @@ func (g *keyCreationRoutes) check(request keycreator.Request) *api.Problem {
 	if kinds := state.Nodes.Kinds(); len(kinds) > 0 && !slices.ContainsFunc(kinds, api.Kind.RunsPrograms) {
 		return api.NewProblem(api.CodeUnsupported, "only a cluster whose nodes run stead sidecar --per-key creates keys")
 	}
+	if problem := state.Settings.Groups.Check(request.Key); problem != nil {
+		return problem.WithNext("a service with groups needs no creation: send the key's requests")
+	}
 	if reason := site.WhyUnreachable(state.Settings, request.Key); reason != "" {
 		return api.NewProblem(api.CodeInvalid, "%s", reason).InField("key")
 	}

@@ -110,6 +110,9 @@ func (g *limitRoutes) suspend(w http.ResponseWriter, r *http.Request) error {
 
 // propose responds when the nodes know the result. The note names those that do not enforce it. key and named are as in keyOwners.propose.
 func (g *limitRoutes) propose(w http.ResponseWriter, r *http.Request, key string, named *api.Life, command fsm.Command) error {
+	if problem := checkGroups(g.replica.State(), key); problem != nil {
+		return problem
+	}
 	result, err := g.owners.propose(w, r, key, named, command)
 	if err != nil {
 		return err

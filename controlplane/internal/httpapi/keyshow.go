@@ -52,7 +52,8 @@ func (g *keyListRoutes) show(w http.ResponseWriter, r *http.Request) error {
 	limits := state.Tenants().LimitsOf(key)
 	detail.Limits = limits.Effective
 	detail.Domains = g.hosts.survey().Describe(state.Tenants().Domains().HostsOf(api.EncodeKey(key))...)
-	if !detail.HasState && len(detail.Domains) == 0 && len(detail.Alarms) == 0 && detail.Restriction == nil && limits.Own == (api.Limits{}) {
+	exists := detail.HasState || state.Settings.Groups.Has(key)
+	if !exists && len(detail.Domains) == 0 && len(detail.Alarms) == 0 && detail.Restriction == nil && limits.Own == (api.Limits{}) {
 		return api.NewProblem(api.CodeKeyUnknown, "the key has no state, alarms or limits").WithNext("list the keys: stead keys")
 	}
 	return writeJSON(w, http.StatusOK, scopeOf(r).detail(detail))

@@ -76,6 +76,9 @@ func (g *restrictionRoutes) resumeKeys(w http.ResponseWriter, r *http.Request) e
 	if problem := g.replica.State().Tenants().CheckOwner(command.Key); problem != nil && scopeOf(r) != nil { // only an operator may end a doubt
 		return problem
 	}
+	if problem := checkGroups(g.replica.State(), command.Key); problem != nil {
+		return problem
+	}
 	named := command.Life
 	command.Life = nil // the leader checks it, not the state machine
 	result, err := g.owners.propose(w, r, command.Key, named, command)

@@ -1,0 +1,21 @@
+package httpapi
+
+import (
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm"
+)
+
+// checkGroups refuses encoded keys that only belong to groups. A request about such a key would reach all keys of its group, or nothing.
+// It ignores empty and malformed keys, which have their own checks.
+func checkGroups(state *fsm.State, encoded ...string) *api.Problem {
+	for _, text := range encoded {
+		key, err := api.DecodeKey(text)
+		if err != nil {
+			continue
+		}
+		if problem := state.Settings.Groups.Check(key); problem != nil {
+			return problem
+		}
+	}
+	return nil
+}
