@@ -1,5 +1,6 @@
 'use strict'
 const { bodyMax, findKey, isForAlarms, needsBody } = require('./keyrules')
+const { groupName } = require('./groups')
 const { Problem } = require('./problem')
 const { ConnectionError } = require('./sending')
 
@@ -102,6 +103,7 @@ class Delivery {
     }
     const { slot, epoch, node } = ring.locate(this.#key)
     if (!node) throw new Problem('slot_unassigned', `slot ${slot} has no node in ring ${ring.version}`)
+    if (ring.settings.groups) this.#key = Buffer.from(groupName(slot, ring.settings.groups))
     this.#slot = slot
     this.#epoch = epoch
     this.#node = node

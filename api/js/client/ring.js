@@ -1,6 +1,7 @@
 'use strict'
 // The ring, as docs/reference/ring.md describes it.
 const { createHash, randomBytes } = require('node:crypto')
+const { groupIndex } = require('./groups')
 const { parseRules } = require('./keyrules')
 const { SipHash } = require('./siphash')
 
@@ -19,6 +20,7 @@ const { SipHash } = require('./siphash')
  * @property {number} replicas
  * @property {string} hash
  * @property {string} hash_key
+ * @property {number} [groups]
  */
 /**
  * @typedef {object} Table
@@ -96,7 +98,10 @@ class Ring {
    * @param {Uint8Array} key
    * @returns {Place}
    */
-  locate(key) { return this.place(this.hasher.hash(key).high >>> 32 - this.settings.slot_bits) }
+  locate(key) {
+    const { groups, slot_bits: bits } = this.settings
+    return this.place(groups ? groupIndex(key, groups) : this.hasher.hash(key).high >>> 32 - bits)
+  }
 
   /** Returns a random key for no-key=new. It avoids nodes that are not up. */
   freshKey() {

@@ -80,6 +80,15 @@ class TestDelivery(unittest.TestCase):
         self.problem = run(Delivery(self.cluster, method, b"/a", fields, body, timeout).steps(), carry_out)
         return [step.base for step in self.sent], self.problem.code if isinstance(self.problem, Problem) else self.last.status
 
+    def test_group_is_the_key(self) -> None:
+        for groups, key, group, slot in ((10, "acme", "group-02-of-10", 2), (64, "42", "group-13-of-64", 13), (1, "acme", "group-0-of-1", 0),
+                                         (64, "group-07-of-64", "group-07-of-64", 7), (100, "group-07-of-64", "group-025-of-100", 25)):
+            with self.subTest(group):
+                self.use(make_ring([N1, N2], groups=groups))
+                self.deliver(OK, headers={"X-Key": key})
+                sent = {name.lower(): value for name, value in (self.sent[0].headers or {}).items()}
+                self.assertEqual((sent["stead-key"], sent["stead-slot"]), (group, str(slot)))
+
     def test_cases(self) -> None:
         """All implementations of delivery must pass these. internal/testkit/delivery/delivery.go describes them."""
         for case in json.loads(CASES.read_text()):

@@ -9,10 +9,10 @@ const cluster = '00112233445566778899aabbccddeeff'
 
 /**
  * Returns a ring, by default of 256 slots, in which the first node has all of them.
- * @param {{number?: number, generation?: number, cluster?: string, nodes?: Record<string, string>, statuses?: Record<string, string>, keys?: string[], noKey?: string, epoch?: number, bits?: number, added?: string, sessions?: string, cache?: boolean}} [changes]
+ * @param {{number?: number, generation?: number, cluster?: string, nodes?: Record<string, string>, statuses?: Record<string, string>, keys?: string[], noKey?: string, epoch?: number, bits?: number, groups?: number, added?: string, sessions?: string, cache?: boolean}} [changes]
  */
-function ringOf({ number = 1, generation = 1, cluster: id = cluster, nodes = {}, statuses = {}, keys = ['header:X-Key', 'json:/id'], noKey = 'reject', epoch = 5, bits = 8, added, cache, sessions } = {}) {
-  const settings = { service: added ?? 'kv', added: Boolean(added), state: 'none', cache, keys, no_key: noKey, sessions, slot_bits: bits, replicas: 1, hash: 'siphash-2-4', hash_key: '0'.repeat(32) }
+function ringOf({ number = 1, generation = 1, cluster: id = cluster, nodes = {}, statuses = {}, keys = ['header:X-Key', 'json:/id'], noKey = 'reject', epoch = 5, bits = 8, groups, added, cache, sessions } = {}) {
+  const settings = { service: added ?? 'kv', added: Boolean(added), state: 'none', cache, keys, no_key: noKey, sessions, slot_bits: bits, replicas: 1, hash: 'siphash-2-4', hash_key: '0'.repeat(32), groups }
   const listed = Object.entries(nodes).map(([name, address]) => ({ id: name, address, status: statuses[name] ?? 'up' }))
   const slots = Buffer.alloc(2 ** bits * 10)
   for (let at = 0; at < slots.length; at += 10) {

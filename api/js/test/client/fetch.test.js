@@ -24,6 +24,17 @@ test('a request goes to the node of its key', async (t) => {
   })
 })
 
+test('with groups, the group is the key', async (t) => {
+  const nodes = { n1: await serve(t, echo('n1')) }
+  const cases = /** @type {const} */ ([[10, 'acme', 'group-02-of-10', 2], [64, '42', 'group-13-of-64', 13], [64, 'group-07-of-64', 'group-07-of-64', 7],
+    [100, 'group-07-of-64', 'group-025-of-100', 25], [1, 'acme', 'group-0-of-1', 0]])
+  for (const [groups, key, group, slot] of cases) {
+    const { fetch } = await connect(t, nodes, { ring: ringOf({ nodes, groups }) })
+    const { headers } = await (await fetch('http://shop/', { headers: { 'X-Key': key } })).json()
+    assert.deepEqual([headers['x-key'], headers['stead-key'], headers['stead-slot']], [key, group, String(slot)])
+  }
+})
+
 test('all kinds of bodies are sent, and have keys', async (t) => {
   const { fetch } = await connect(t, { n1: await serve(t, echo('n1')) })
   const text = '{"id":"größe"}'

@@ -10,6 +10,7 @@ from urllib.parse import quote_from_bytes
 
 from .body import Body
 from .cluster import Cluster
+from .groups import group_name
 from .nodewatch import host_port, is_plain
 from .problem import Problem
 from .ring import Node, Ring
@@ -157,6 +158,8 @@ class Delivery:
             self._choose(self._any_node(ring))
             return None
         self.slot = ring.slot(self.key)
+        if ring.groups:
+            self.key = group_name(self.slot, ring.groups)
         self.epoch, node = ring.primary(self.slot)
         if not node:
             raise Problem("slot_unassigned", f"slot {self.slot} has no node in ring {ring.version}")

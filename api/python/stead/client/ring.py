@@ -10,6 +10,7 @@ import sys
 from array import array
 from typing import Any, NamedTuple
 
+from .groups import group_index
 from .keyrules import KeyRule, parse_rules
 from .siphash import siphash
 
@@ -52,6 +53,7 @@ class Ring:
         self.bits, self.replicas = int(settings["slot_bits"]), int(settings["replicas"])
         if settings["hash"] != HASH:
             raise RingError(f"the hash {settings['hash']!r} is unknown")
+        self.groups = int(settings.get("groups", 0))
         self._hash_key = bytes.fromhex(settings["hash_key"])
         self._row = slot_row(self.replicas)
 
@@ -75,6 +77,8 @@ class Ring:
 
     def slot(self, key: bytes) -> int:
         """Returns the slot of a sharding key."""
+        if self.groups:
+            return group_index(key, self.groups)
         return siphash(self._hash_key, key) >> (64 - self.bits)
 
     def fresh_key(self) -> bytes:
