@@ -68,6 +68,7 @@ func TestChart(t *testing.T) {
 	refused("sync.service=web,tls.enabled=false", "needs cluster.state none")
 	refused("sync.service=web,cluster.state=none", "needs tls.enabled false")
 	refused("cluster.slots=5000", "65536")
+	refused("cluster.groups=-1", "groups")
 	refused("control.replicas=2", "/control/replicas")
 	refused("service.image=example.com/notes:1,service.sqlite=/data/{key}.db", "service.command is needed")
 	refused(ownService, "set service.sqlite")

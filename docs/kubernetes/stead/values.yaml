@@ -11,6 +11,7 @@ cluster:
   state: managed          # managed, hooks or none
   replicas: auto          # of each slot, with state managed: 1 to 3, or auto for one on each node, up to 3
   slots: 4096             # at least 20 per node
+  groups: 0               # with --per-key or --sqlite: hash the keys into this many groups, at most as many as slots
   keys: []                # where a request has its key, such as ["path:/users/{key}/"]
 
 # Adds the service cluster.service to the cluster of another release in this namespace. This release then has only nodes, or only sync.

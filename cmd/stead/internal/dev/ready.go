@@ -91,6 +91,9 @@ func (r readiness) readSettings(ctx context.Context) error {
 	if keys := r.config.Keys; len(keys) > 0 && !slices.Equal(api.StoredKeyRules(keys, r.settings.Keys), r.settings.Keys) {
 		r.printer.printf("the cluster in %s keeps its key rules: %s", r.DataDir(), strings.Join(r.settings.Keys, ", "))
 	}
+	if groups := r.config.Groups; groups != 0 && groups != r.settings.Groups {
+		return fmt.Errorf("cannot use %s: its cluster has %d groups, not %d (use another directory)", r.DataDir(), r.settings.Groups, groups)
+	}
 	if r.config.Cache && !r.settings.Cache {
 		return fmt.Errorf("cannot use %s: its cluster is not one of caches (use another directory, or stead cluster set cache=on)", r.DataDir())
 	}

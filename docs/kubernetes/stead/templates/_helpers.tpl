@@ -32,6 +32,9 @@ its volumes are found by it. */}}
 - --replicas={{ .replicas }}
 {{- end }}
 - --slots={{ int .slots }}
+{{- with .groups }}
+- --groups={{ int . }}
+{{- end }}
 {{- range .keys }}
 - {{ printf "--keys=%s" . | quote }}
 {{- end }}

@@ -17,7 +17,7 @@
  *   lossy?: boolean }} KeyMove
  * @typedef {Reach & { slot: number, primary?: string, moves: KeyMove[], next?: number }} KeyMoveList
  * @typedef {{ slot: number, version: Version, replicas: { id: string, status: string }[],
- *   past: { primary_only?: boolean, since?: KeyMove, until?: KeyMove, absence?: KeyAbsence }, hint?: KeyHint }} PastLocation
+ *   past: { primary_only?: boolean, since?: KeyMove, until?: KeyMove, absence?: KeyAbsence }, hint?: KeyHint, group?: string }} PastLocation
  * @typedef {{ deleted?: string, created?: string }} KeyAbsence
  * @typedef {{ reason: string, likely?: string }} KeyHint
  */

@@ -15,7 +15,7 @@ import { pastKey } from './pastkey.js'
 
 /** @typedef {{ id: string, address: string, public_address?: string, status: string }} Replica */
 /** @typedef {import('../lib/historytypes.js').KeyHint} KeyHint */
-/** @typedef {{ key?: string, key_hex: string, hash: string, slot: number, epoch: number, replicas: Replica[], hint?: KeyHint }} Location */
+/** @typedef {{ key?: string, key_hex: string, group?: string, hash: string, slot: number, epoch: number, replicas: Replica[], hint?: KeyHint }} Location */
 /** @typedef {Location & { rule: string, why: string, service?: string }} Explanation */
 
 const processName = /^[A-Za-z0-9][\w.-]{0,63}$/
@@ -76,6 +76,7 @@ export function key(app, name, query) {
     const wanted = app.live.overview?.cluster.copies ?? 0
     return h('section', null,
       h('p', { class: 'lead', role: 'status' }, h('b', null, keyName(encoded)),
+        location.group && location.group !== location.key && [', in ', h('b', null, location.group), ','],
         primary ? [' is on ', nodeLink(primary.id), '. ', state(primary)] : [' has no node now. ', mark('bad', 'requests fail')]),
       facts([
         ['Rule', 'rule' in location && h('code', null, location.rule)],
@@ -85,13 +86,15 @@ export function key(app, name, query) {
         ['Copies', primary && !copies.length && wanted > 1 && mark('warn', 'none in sync now')],
         ['Why', why(location)],
       ]),
-      app.operator && h('p', null, h('a', { href: `#/keys/show?${keyQuery(encoded)}` }, 'Its size, traffic and limits')))
+      app.operator && h('p', null, h('a', { href: `#/keys/show?${keyQuery(location.group ?? encoded)}` },
+        location.group ? 'The size, traffic and limits of the group' : 'Its size, traffic and limits')))
   }
 
   /** @param {Location} location */
-  function why({ hash, slot, epoch, replicas: [primary] }) {
+  function why({ group, hash, slot, epoch, replicas: [primary] }) {
     const bits = app.live.overview?.cluster.settings.slot_bits
-    return [`The hash of the key is ${hash}. `, bits ? `Its first ${bits} bits are the number of the slot: ` : 'It belongs to slot ',
+    const byHash = [`The hash of the key is ${hash}. `, bits ? `Its first ${bits} bits are the number of the slot: ` : 'It belongs to slot ']
+    return [group ? `The hash of the key selects ${group}, which has slot ` : byHash,
       slotLink(slot), '. ', primary && `${primary.id} has served this slot since epoch ${epoch}.`]
   }
 }

@@ -32,7 +32,7 @@ export function pastKey(app, _, query) {
   }
 
   /** @param {PastLocation} location */
-  function describe({ slot, version: ring, replicas: [served, ...copies], past: { since, until, primary_only: isPrimaryOnly, absence } }) {
+  function describe({ group, slot, version: ring, replicas: [served, ...copies], past: { since, until, primary_only: isPrimaryOnly, absence } }) {
     return h('section', { key: 'location' },
       pastNote(`#/key?${keyQuery(key)}`, `The ring was at version ${version(ring)}.`),
       h('p', { class: 'lead', role: 'status' }, h('b', null, keyName(key)), absence && describeAbsence(absence),
@@ -42,6 +42,7 @@ export function pastKey(app, _, query) {
         ['Since', since ? describeMove(since, ['from ', primary(since.from)]) : 'before the history begins'],
         ['Until', until ? describeMove(until, ['to ', primary(until.to)]) : 'it has not moved since'],
         ['Copies', isPrimaryOnly ? 'no longer known' : copies.length > 0 && listed(copies.map(({ id }) => nodeLink(id)))],
+        ['Group', group],
         ['Slot', pastRingLink(at, String(slot), slot)],
       ]))
   }

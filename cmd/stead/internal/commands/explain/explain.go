@@ -100,8 +100,7 @@ func explainRequest(s *connection.Session, method, target string, f explainFlags
 		}
 		t.Add("key", output.QuotedKey(found.Location))
 		t.Add("hex", found.KeyHex)
-		t.Add("hash", found.Hash)
-		t.Add("slot", found.Slot)
+		ring.AddSlot(t, found.Location)
 		t.Add("epoch", found.Epoch)
 		t.Add("ring", found.Version)
 		ring.AddReplicas(t, found.Location)

@@ -54,6 +54,9 @@ func blame(s *connection.Session, key []byte, before uint64, limit int) error {
 	if err != nil {
 		return err
 	}
+	if list.Group != "" && list.Group != list.Key {
+		s.Out.Say("the key is in %s, and moves with that group", list.Group)
+	}
 	defer sayRules(s.Out, list.Rules)
 	defer sayHint(s.Out, list.Hint)
 	defer sayReach(s.Out, list)

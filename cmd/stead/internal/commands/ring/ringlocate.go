@@ -26,7 +26,8 @@ const locateLong = `Show the slot and the nodes of a key, or of all keys in a fi
 moves before and after that point, with their causes. If the cluster had the key rule url then, a URL stands for its key.
 
 With --file, there is a line for each key: the key as it is in the file, its slot, its node, and all replicas, separated
-by tabs. With -o json it is what "stead ring locate KEY -o json" prints. All keys are looked up in the same version of the
+by tabs. In a service with groups, the key's group follows as a fifth column.
+With -o json it is what "stead ring locate KEY -o json" prints. All keys are looked up in the same version of the
 ring. A key may be in quotes, as a spreadsheet saves it. Lines without a valid key are reported on stderr, and the exit
 code is 1 at the end.`
 
@@ -111,8 +112,7 @@ func locate(s *connection.Session, key []byte, at api.RingPoint) (err error) {
 	return s.Out.Print(location, func(t *output.Table) {
 		t.Add("key", fmt.Sprintf("%q", key))
 		t.Add("hex", location.KeyHex)
-		t.Add("hash", location.Hash)
-		t.Add("slot", location.Slot)
+		AddSlot(t, location)
 		if at != "" {
 			t.Add("at", at)
 		}
@@ -125,6 +125,16 @@ func locate(s *connection.Session, key []byte, at api.RingPoint) (err error) {
 			addStay(t, location.Past)
 		}
 	})
+}
+
+// AddSlot adds the lines that lead from a key to its slot.
+func AddSlot(t *output.Table, location api.Location) {
+	if location.Group != "" {
+		t.Add("group", location.Group)
+	} else {
+		t.Add("hash", location.Hash)
+	}
+	t.Add("slot", location.Slot)
 }
 
 // AddReplicas adds a line for each node that has the key's state. Requests go to the first.
@@ -229,7 +239,7 @@ func lineLocator(view *ring.View, output *bufio.Writer) func(keyfile.Line) error
 	return func(line keyfile.Line) error {
 		slot := view.Slot(line.Key)
 		if places[slot] == "" {
-			places[slot] = placeOf(view.Table, slot)
+			places[slot] = placeOf(view, slot)
 		}
 		_, _ = output.Write(line.Text) // the writer keeps the error
 		_, err := output.WriteString(places[slot])
@@ -237,7 +247,8 @@ func lineLocator(view *ring.View, output *bufio.Writer) func(keyfile.Line) error
 	}
 }
 
-func placeOf(table *ring.Table, slot ring.Slot) string {
+func placeOf(view *ring.View, slot ring.Slot) string {
+	table := view.Table
 	var replicas []string
 	for _, index := range table.ReplicasOf(slot) {
 		if node, listed := table.Node(index); listed {
@@ -247,7 +258,11 @@ func placeOf(table *ring.Table, slot ring.Slot) string {
 	if len(replicas) == 0 {
 		replicas = []string{"-"}
 	}
-	return fmt.Sprintf("\t%d\t%s\t%s\n", slot, replicas[0], strings.Join(replicas, ","))
+	place := fmt.Sprintf("\t%d\t%s\t%s", slot, replicas[0], strings.Join(replicas, ","))
+	if groups := view.Settings.Groups; groups != 0 {
+		place += "\t" + groups.Name(int(slot))
+	}
+	return place + "\n"
 }
 
 // flushingReader writes the buffered output before it reads: if the file is a pipe, reading may take long.

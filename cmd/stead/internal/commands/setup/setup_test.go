@@ -42,6 +42,8 @@ func TestSetupNamesMistakes(t *testing.T) {
 	f("[proxy]\ninsecure = true", ":4: insecure cannot be set")
 	f("[control]\nkeys = 'hots:{key}'\nslots = 256", ":4: ")
 	f("[control]\nreplicas = 2", ":4: 2 replicas need")
+	f("[control]\ngroups = 8", ":4: groups needs per-key or sqlite")
+	f("[control]\ngroups = 8\n[node]\nper-key = true\ncommand = ['app', '{port}', '{data}']", "<nil>")
 	f("[control]\nslots = [256]", ":4: slots: it has one value")
 	f("[control]\nno-key = 'any'\nno_key = 'any'", ":5: no-key is already set in line 4")
 	f("[node]\ncommand = 'app --port 1'", ":4: command is a list")

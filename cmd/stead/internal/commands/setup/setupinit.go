@@ -42,7 +42,7 @@ A machine is [USER@]HOST[:PORT], or an alias of your ssh. If the other machines 
 
 // The flags that init takes over from other commands, by the section to which it writes them.
 const (
-	initClusterFlags = "no-key state replicas slots service"
+	initClusterFlags = "no-key state replicas slots groups service"
 	initACMEFlags    = "acme-email acme-url acme-ca acme-dns dns-listen dns-zone"
 	initBucketFlags  = "archive-credentials-file archive-metadata-credentials"
 	initServiceFlags = "health memory-state warm-replicas hooks assume-empty move-when-idle move-wait-max move-grace allow-keys"

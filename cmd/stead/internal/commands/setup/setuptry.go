@@ -41,7 +41,10 @@ type scratchKeys struct {
 	proxy   trial.Proxy
 }
 
-var errNoRoute = errors.New("no route leads a request with a new key to the service")
+var (
+	errNoRoute   = errors.New("no route leads a request with a new key to the service")
+	errHasGroups = errors.New("every key belongs to a group, which has the state of real keys")
+)
 
 // noResponse is the error of a scratch key that was created, and has not responded.
 type noResponse struct {
@@ -85,7 +88,7 @@ func (k scratchKeys) tryNew() error {
 	case releasecall.IsNoProgram(err):
 		k.session.Out.Say("%s: no scratch key is tried, because new keys get no program yet", k.node)
 		return nil
-	case errors.Is(err, errNoRoute):
+	case errors.Is(err, errNoRoute), errors.Is(err, errHasGroups):
 		k.session.Out.Say("%s: no scratch key is tried, because %v", k.node, err)
 		return nil
 	case err == nil:
@@ -107,6 +110,8 @@ func (k scratchKeys) listWorking() error {
 		switch {
 		case err == nil, releasecall.IsNoProgram(err): // a node without a command checks that no key needs one
 			working = append(working, choice.String())
+		case errors.Is(err, errHasGroups):
+			k.session.Out.Say("%s is not tried first, because %v", choice.Describe(), err)
 		case response.Problem != nil, api.CodeOf(err) == api.CodeStateUnusable:
 			k.session.Out.Say("warning: %s is not tried, because it fails for a scratch key already: %v", choice.Describe(), err)
 		default:
@@ -180,6 +185,9 @@ func (k scratchKeys) try(creation slotclient.Request) (response trial.Response, 
 
 // aim returns a new key, and a request with it that the routes lead to the service.
 func (k scratchKeys) aim(view *ring.View, service api.ClusterID) (key string, request trial.Request, err error) {
+	if view.Settings.Groups != 0 {
+		return "", request, errHasGroups
+	}
 	rules := []api.KeyRule{{}}
 	if !view.Settings.IsStateless() && !view.Settings.HasSessions() {
 		var problem *api.Problem

@@ -48,7 +48,7 @@ const (
 
 // Settings of the cluster, which members read only when they found it.
 var (
-	fixedSettings    = []string{"service", "state", "slots"}
+	fixedSettings    = []string{"service", "state", "slots", "groups"}
 	changingSettings = []string{"keys", "no-key", "replicas", "min-in-sync", "on-last-copy", "cache", "sessions"}
 )
 

@@ -152,6 +152,7 @@ func TestRefusals(t *testing.T) {
 		}
 	}
 	f(func(in *Input) { in.set(spec.Control, "slots", "512") }, "stead.toml:7: slots is 256")
+	f(func(in *Input) { in.set(spec.Control, "groups", "8") }, "groups is 0 since the cluster was founded")
 	f(func(in *Input) { in.set(spec.Control, "keys", "query:b") }, "stead cluster set --force 'keys=query:b'")
 	f(func(in *Input) { in.Command = []string{"app"}; in.set(spec.Node, "per-key", "true") }, "of kind kv")
 	f(func(in *Input) { in.set(spec.Node, "confine", "true") }, "m3 lacks Linux 6.12")

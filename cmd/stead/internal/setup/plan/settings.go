@@ -27,7 +27,7 @@ func settingsOf(c *Cluster) map[string]string {
 		minInSync = spec.Auto
 	}
 	return map[string]string{
-		"service": s.Service, "state": string(s.State), "slots": strconv.Itoa(1 << s.SlotBits),
+		"service": s.Service, "state": string(s.State), "slots": strconv.Itoa(1 << s.SlotBits), "groups": strconv.Itoa(int(s.Groups)),
 		"keys": strings.Join(s.Keys, ","), "no-key": string(s.NoKey),
 		"min-in-sync": minInSync, "on-last-copy": string(cmp.Or(s.OnLastCopy, api.OnLastCopyWait)),
 		"cache": strconv.FormatBool(s.Cache), "stateless": strconv.FormatBool(s.IsStateless()), "sessions": string(s.Sessions.OrOff()),

@@ -173,6 +173,8 @@ func (s *Spec) checkTogether() error {
 		return Mistake(node[0].Line, "a node cannot run with %s: docs/services/README.md lists the modes", kind)
 	case !s.IsStatic() && !kind.RunsWith(s.State()):
 		return Mistake(control.Find("state").Line, "state %s does not fit %s", s.State(), kind.Describe())
+	case api.Groups(control.Number("groups")).CheckKind(kind) != nil:
+		return Mistake(control.Find("groups").Line, "groups needs per-key or sqlite below %s", table)
 	case replicas > max(1, len(s.NodeMachines())):
 		return Mistake(control.Find("replicas").Line, "%d replicas need as many machines", replicas)
 	case control.Number("min-in-sync") > replicas:
