@@ -25,10 +25,14 @@ const tutorialTimeout = 4 * time.Minute // ends a step that hangs
 
 // tutorialPage returns the page that a test follows.
 func tutorialPage(t *testing.T) string {
-	if t.Name() == "TestTutorial" {
+	switch t.Name() {
+	case "TestTutorial":
 		return "docs/three-machines.md"
+	case "TestOneToMany", "TestSlotColumn":
+		return "docs/one-to-many.md"
+	default:
+		return "docs/tutorial.md"
 	}
-	return "docs/tutorial.md"
 }
 
 // TestTutorialPerKey runs the first two sections of the tutorial: stead dev in one terminal, and a restore and a rollback in another.
@@ -152,7 +156,7 @@ var keysOfNode = regexp.MustCompile(`^\d+ Stead-Node: n\d$`)
 // stableLines returns the lines of an output that are the same in every run.
 func stableLines(output string) (lines []string) {
 	for line := range strings.Lines(output) {
-		if line = strings.TrimSpace(line); !keysOfNode.MatchString(line) {
+		if line = strings.Join(strings.Fields(line), " "); !keysOfNode.MatchString(line) {
 			lines = append(lines, line)
 		}
 	}

@@ -61,6 +61,11 @@ var features = map[string]feature{
 		files:  "teampage servicesfaults servicesload servicestls severalservices",
 		source: "internal/routetable cmd/stead/internal/commands/services",
 	},
+	"groups": {
+		always: "GroupsOfSQLite",
+		files:  "groups onetomany",
+		source: "examples/kv-python",
+	},
 	"security": {
 		always: "TLS Tokens PagesOnEveryRoute VisitorsOnEveryRoute",
 		files:  "security tokens tenanttoken ownroutes rotation renewal acme",
