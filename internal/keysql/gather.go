@@ -44,6 +44,9 @@ func (g *Gatherer) Serve(ctx context.Context, w http.ResponseWriter, nodes *slot
 	slots := nodes.AllSlots()
 	if !query.All {
 		key, _ := api.DecodeKey(query.Key)
+		if problem := nodes.View().Settings.Groups.Check(key); problem != nil {
+			return problem
+		}
 		slots = []api.Slot{nodes.View().Slot(key)}
 	}
 	r := &run{Gatherer: g, nodes: nodes, query: query, out: newOutput(w, query.All, len(slots)), cursors: make(map[api.Slot]*Cursor)}

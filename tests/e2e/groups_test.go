@@ -61,7 +61,7 @@ func checkGroups(t *testing.T, mode []string, exportFlag, pattern string) {
 func checkKeyOfGroupIsRefused(t *testing.T, c *cluster.Cluster) {
 	for _, command := range []string{
 		"keys delete acme --yes", "keys delete acme --erase --yes", "keys copy acme group-03-of-10", "keys copy " + acmeGroup + " acme",
-		"keys suspend acme", "keys limit acme --rate 1", "keys pin acme --node n1 --yes", "keys show acme", "keys sql acme SELECT(1)",
+		"keys suspend acme", "keys limit acme --rate 1", "keys pin acme --node n1", "keys show acme", "keys sql acme SELECT(1)",
 		"archive restore acme --undo --yes", "alarms delete acme --yes", "export acme --out " + t.TempDir(),
 	} {
 		if output, err := steadTry(t, c, strings.Fields(command)...); err == nil || !strings.Contains(output, "share "+acmeGroup) {

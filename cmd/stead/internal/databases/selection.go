@@ -31,6 +31,9 @@ func (r *run) selected(ctx context.Context, list func(context.Context, api.Slot)
 	}
 	keys := slices.SortedFunc(slices.Values(r.Keys), bytes.Compare)
 	for _, key := range slices.CompactFunc(keys, bytes.Equal) {
+		if problem := r.Nodes.View().Settings.Groups.Check(key); problem != nil {
+			return nil, problem
+		}
 		slot := r.Nodes.View().Slot(key)
 		found, err := list(ctx, slot)
 		if err != nil {
