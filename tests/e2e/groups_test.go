@@ -17,17 +17,24 @@ import (
 
 const acmeGroup = "group-02-of-10"
 
-var (
-	groupedPrograms = []string{"--per-key", "--", "python3", "../../examples/kv-python/app.py", "{port}", "{data}"}
-	groupedSQLite   = []string{"--sqlite", "{key}.db", "--", "python3", "testdata/grouped.py", "{port}", "{data}"}
-)
+// groupedMode returns the flags and the command of a new sidecar.
+type groupedMode func(*testing.T) []string
+
+func groupedPrograms(*testing.T) []string {
+	return []string{"--per-key", "--", "python3", "../../examples/kv-python/app.py", "{port}", "{data}"}
+}
+
+func groupedSQLite(t *testing.T) []string {
+	address, dir := cluster.FreeAddress(t), t.TempDir()
+	return []string{"--upstream", address, "--sqlite", dir + "/{key}.db", "--", "python3", "testdata/grouped.py", port(address), dir}
+}
 
 func TestGroupsOfPrograms(t *testing.T) { checkGroups(t, groupedPrograms, "--directories", "{key}/") }
 
 func TestGroupsOfSQLite(t *testing.T) { checkGroups(t, groupedSQLite, "--sqlite", "{key}.db") }
 
 // checkGroups follows the key acme through the commands, a backup and an export.
-func checkGroups(t *testing.T, mode []string, exportFlag, pattern string) {
+func checkGroups(t *testing.T, mode groupedMode, exportFlag, pattern string) {
 	t.Parallel()
 	c := startGrouped(t, 1, mode, "--groups", "10")
 	if listed := stead(t, c, "keys"); strings.Count(listed, "-of-10") != 10 {
@@ -100,7 +107,7 @@ func checkLibraryFindsGroup(t *testing.T, c *cluster.Cluster) {
 }
 
 // startGrouped starts a cluster with a proxy, and some sidecars in a mode.
-func startGrouped(t *testing.T, nodes int, mode []string, flags ...string) *cluster.Cluster {
+func startGrouped(t *testing.T, nodes int, mode groupedMode, flags ...string) *cluster.Cluster {
 	needPrograms(t, "python3")
 	flags = append(flags, "--plan-delay", "100ms", "--keys", "path:/kv/{key}")
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, State: api.StateManaged, ControlArgs: flags})
@@ -111,9 +118,9 @@ func startGrouped(t *testing.T, nodes int, mode []string, flags ...string) *clus
 	return c
 }
 
-func addGrouped(t *testing.T, c *cluster.Cluster, id string, mode []string) *cluster.Process {
+func addGrouped(t *testing.T, c *cluster.Cluster, id string, mode groupedMode) *cluster.Process {
 	flags := []string{"sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", t.TempDir()}
-	return c.RunNode(t, id, cluster.Binary(t), append(flags, mode...)...)
+	return c.RunNode(t, id, cluster.Binary(t), append(flags, mode(t)...)...)
 }
 
 // expectValue waits until a request to the proxy gets a value, which a PUT also sends.

@@ -92,7 +92,8 @@ func TestFullServerBecomesMany(t *testing.T) {
 		t.Errorf("after the join, the groups are\n%s", listed)
 	}
 	load.await()
-	stead(t, c, "nodes", "drain", "n1", "--yes", "--wait")
+	stead(t, c, "nodes", "drain", "n1")
+	awaitChanges(t, c.Client)
 	load.await()
 	fourth.Kill()
 	load.await()
