@@ -6,6 +6,9 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 class App(BaseHTTPRequestHandler):
     def handle_request(self) -> None:
+        if "Stead-Key" not in self.headers:  # the health check
+            self.send_response(200)
+            return self.end_headers()
         key = os.path.basename(self.path)
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         with closing(sqlite3.connect(f"{sys.argv[2]}/{self.headers['Stead-Key']}.db")) as db, db:  # commits, then closes
