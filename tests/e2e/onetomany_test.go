@@ -75,7 +75,7 @@ with sqlite3.connect(sys.argv[1]) as db:
 func TestFullServerBecomesMany(t *testing.T) {
 	tier.Long(t)
 	const keys, groups, writers = 200_000, 16, 4
-	c := startGrouped(t, 3, groupedPrograms, "--groups", fmt.Sprint(groups))
+	c := startGrouped(t, 3, groupedPrograms, "--groups", fmt.Sprint(groups), "--replicas", "3")
 	stead(t, c, "import", "--split", fillKV(t, keys), "--by", "kv.key")
 	load := &kvLoad{t: t, proxy: c.ProxyAddrs[0], values: slices.Repeat([]string{"0"}, keys)}
 	ctx, stop := context.WithCancel(t.Context())

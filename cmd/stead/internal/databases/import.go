@@ -37,8 +37,8 @@ func Import(ctx context.Context, config Config) (Result, error) {
 			i.size = info.Size()
 		}
 		name := string(found.Key) + "\x00" + found.File
-		if other, isSecond := seen[name]; isSecond {
-			r.record(i, copied, fmt.Errorf("%w: %s has the same key", errKey, other))
+		if err := checkImported(view.Settings.Groups, found.Key, seen[name]); err != nil {
+			r.record(i, copied, err)
 			r.progress.Total++
 			continue
 		}
@@ -49,6 +49,17 @@ func Import(ctx context.Context, config Config) (Result, error) {
 		return Result{}, err
 	}
 	return r.copyAll(ctx, items, r.importOne)
+}
+
+// checkImported refuses a key that is not one of the service's groups, or whose database is also in another file.
+func checkImported(groups api.Groups, key []byte, other string) error {
+	if problem := groups.Check(key); problem != nil {
+		return fmt.Errorf("%w: %s; stead import --split divides databases among the groups", errKey, problem.Detail)
+	}
+	if other != "" {
+		return fmt.Errorf("%w: %s has the same key", errKey, other)
+	}
+	return nil
 }
 
 func (r *run) importOne(ctx context.Context, i item) (outcome, error) {
