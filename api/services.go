@@ -10,6 +10,8 @@ import (
 const (
 	// Limit (cluster): the services of a cluster, including the first.
 	ServicesMax = 100
+	// Limit (cluster): the characters in the name of an added service.
+	addedNameMax = 32
 	// Limit (proxies): the routes of a service.
 	RoutesMax = 100
 	// Limit (proxies): the bytes of a route.
@@ -30,16 +32,14 @@ const (
 // KeysDefault are the key rules that a new service gets.
 var KeysDefault = []string{"header:X-Shard-Key", "path:/kv/{key}"}
 
-var serviceNamePattern = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$`)
+var serviceNamePattern = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]*[a-z0-9])?$`)
 
 // ValidateAddedName refuses a name for a service that is added to a cluster. Such a name becomes a part of paths, units and DNS names.
-//
-// Limit (cluster): the name of an added service has 1 to 32 lower-case letters, digits and inner dashes.
 func ValidateAddedName(name string) *Problem {
-	if serviceNamePattern.MatchString(name) {
+	if len(name) <= addedNameMax && serviceNamePattern.MatchString(name) {
 		return nil
 	}
-	return NewProblem(CodeInvalid, "%q is not 1 to 32 of a-z, 0-9 and -, with no - at an end", Truncate(name)).InField("name")
+	return NewProblem(CodeInvalid, "%q is not 1 to %d of a-z, 0-9 and -, with no - at an end", Truncate(name), addedNameMax).InField("name")
 }
 
 // ServiceAdd is the body of POST /v1/services. Only Name is required. The settings are those of [Settings], and zero means the default.

@@ -9,8 +9,8 @@ import { keyQuery } from './keys.js'
 export const changeKinds = [
   'archive', 'balance', 'bootstrap', 'cutoff', 'data', 'domain', 'drain', 'evict', 'expire', 'failover', 'force', 'handover', 'job', 'leave',
   'limit', 'maintenance', 'older', 'out', 'plan', 'rebalance', 'rebuild', 'reconnect', 'recover', 'recovered', 'register', 'release', 'relist',
-  'remove', 'replace', 'replicas', 'report', 'restart', 'restore', 'resume', 'return', 'rollback', 'settings', 'suspend', 'sync', 'token', 'undrain',
-  'unlist', 'weight', 'zone',
+  'remove', 'replace', 'replicas', 'report', 'restart', 'restore', 'resume', 'return', 'rollback', 'routes', 'service', 'settings', 'suspend', 'sync',
+  'token', 'undrain', 'unlist', 'weight', 'zone',
 ]
 
 /** Whether no person has asked for a change. @param {{ actor: string }} change */
