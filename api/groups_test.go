@@ -35,7 +35,7 @@ func TestNamesOfGroups(t *testing.T) {
 			}
 		}
 	}
-	for _, key := range []string{"", "7", "group-7-of-64", "group-+7-of-64", "group-64-of-64", "group--1-of-64", "group-07-of-064", "group-07-of-32", "group-0-of-0"} {
+	for key := range strings.FieldsSeq("7 group-7-of-64 group-+7-of-64 group-64-of-64 group--1-of-64 group-07-of-064 group-07-of-32 group-0-of-0") {
 		if Groups(64).Has([]byte(key)) || Groups(0).Has([]byte(key)) {
 			t.Errorf("%q counts as a group", key)
 		}

@@ -57,7 +57,8 @@ func (f *StateFlags) AddKind(command *cobra.Command) {
 	flags.StringVar(&f.State, "state", string(api.StateManaged), "kind of state that the service keeps: managed, hooks or none")
 	flags.Var(&f.replicas, "replicas", "replicas of each slot; auto: as many as there are nodes, up to 3, or 1 if the state is not managed")
 	flags.BoolVar(&f.Cache, "cache", false, "the nodes are caches, so any node can serve any key; implies --state none and --keys url. Not the sidecar's --caches, which is for SQLite")
-	flags.IntVar((*int)(&f.Groups), "groups", 0, "with --per-key or --sqlite: hash the keys into this `number` of groups, each with one directory or database; 0: each key has its own")
+	flags.IntVar((*int)(&f.Groups), "groups", 0,
+		"with --per-key or --sqlite: hash the keys into this `number` of groups, each with one directory or database; 0: each key has its own")
 	flags.StringVar(&f.Sessions, "sessions", "", "`place` of the servers' own sessions, for routing without keys: cookie, header:NAME or location:/PREFIX/; implies --state none")
 	CompleteWords(command, "state", string(api.StateManaged), string(api.StateHooks), string(api.StateNone))
 }

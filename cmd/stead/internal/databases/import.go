@@ -45,7 +45,7 @@ func Import(ctx context.Context, config Config) (Result, error) {
 		seen[name] = found.Path
 		items = append(items, i)
 	}
-	if _, err := r.list(ctx, items[0].slot); err != nil {
+	if _, err := r.list(ctx, view.Slot(files[0].Key)); err != nil {
 		return Result{}, err
 	}
 	return r.copyAll(ctx, items, r.importOne)
