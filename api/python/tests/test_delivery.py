@@ -81,7 +81,8 @@ class TestDelivery(unittest.TestCase):
         return [step.base for step in self.sent], self.problem.code if isinstance(self.problem, Problem) else self.last.status
 
     def test_group_is_the_key(self) -> None:
-        for groups, key, group, slot in ((10, "acme", "group-02-of-10", 2), (64, "42", "group-13-of-64", 13), (1, "acme", "group-0-of-1", 0),
+        for groups, key, group, slot in ((10, "acme", "group-02-of-10", 2), (64, "42", "group-13-of-64", 13),
+                                         (1, "acme", "group-0-of-1", 0),
                                          (64, "group-07-of-64", "group-07-of-64", 7), (100, "group-07-of-64", "group-025-of-100", 25)):
             with self.subTest(group):
                 self.use(make_ring([N1, N2], groups=groups))
@@ -247,7 +248,8 @@ class TestDelivery(unittest.TestCase):
     def test_caches_refuse_no_body(self) -> None:
         self.use(make_ring([N1], cache=True))
         headers = {"Content-Type": "application/json"}
-        for body in (Body(-1, None, iter([b" " * 100_000] * 3)), Body(9, b'{"id":""}', ()), Body(1, b"{", ()), Body(11, b'{"id":null}', ())):
+        odd = [Body(len(text), text, ()) for text in (b'{"id":""}', b"{", b'{"id":null}')]
+        for body in (Body(-1, None, iter([b" " * 100_000] * 3)), *odd):
             self.assertEqual(self.deliver(OK, headers=headers, body=body), ([TO_N1], 200))
             self.assertNotIn("Stead-Key", self.sent[0].headers)
 

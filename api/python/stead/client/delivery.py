@@ -142,7 +142,8 @@ class Delivery:
             raise Problem("no_ring", "there is no ring yet: no member of the control plane has responded", by_proxy=True)
         self.ring = ring
         if ring.settings.get("sessions"):
-            raise Problem("no_key", "the service has the setting sessions, and only a proxy routes by sessions: configure one", by_proxy=True)
+            raise Problem("no_key", "the service has the setting sessions, and only a proxy routes by sessions: configure one",
+                          by_proxy=True)
         request, is_lenient = Request(self.target, self.headers, self.body.length, self.body.content), bool(ring.settings.get("cache"))
         try:
             key = find_key(ring.rules, request, is_lenient)
