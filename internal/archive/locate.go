@@ -72,6 +72,9 @@ func (f Found) String() string {
 		return fmt.Sprintf("%s (%v)", f.ID, f.Err)
 	}
 	text := fmt.Sprintf("%s (from %s", f.ID, formatTime(f.Catalog.Created))
+	if settings := f.Catalog.Cluster.Settings; settings.Added {
+		text += ", service " + settings.Service
+	}
 	if changed := f.Catalog.Changed(); !changed.IsZero() {
 		text += ", merged up to " + formatTime(changed)
 	}

@@ -32,6 +32,7 @@ type archiveSettingRoutes struct {
 	replica  Replica
 	commands *commandWriter
 	nodes    *keyNodes
+	server   *Server
 }
 
 func (g *archiveSettingRoutes) routes() []route {
@@ -270,6 +271,9 @@ func (g *archiveSettingRoutes) drop(w http.ResponseWriter, r *http.Request) erro
 }
 
 func (g *archiveSettingRoutes) deleteObjects(r *http.Request, state *fsm.State, former api.FormerArchive) (api.ArchiveDropped, error) {
+	if problem := g.server.services.Cluster().CheckArchiveIsOwn(state, former.ID); problem != nil {
+		return api.ArchiveDropped{}, problem
+	}
 	if current := state.Archives.Current; current != nil && !(api.ArchiveStatus{Summary: current.Summary}).IsComplete() {
 		return api.ArchiveDropped{}, api.NewProblem(api.CodeConflict, "the current archive does not have all slots, so %s may be needed", former.ID).
 			WithNext("wait until it has: stead archive status")

@@ -86,7 +86,7 @@ func (s *Server) attachGroups(config Config) {
 		&jobRoutes{replica: control.Replica, commands: commands, nodes: s.keyNodes},
 		&keyQueryRoutes{replica: control.Replica, nodes: s.keyNodes, gatherer: keysql.NewGatherer()},
 		&erasureRoutes{replica: control.Replica, commands: commands, nodes: s.keyNodes, archive: s.archive, lives: lives, owners: owners},
-		s.archive, &archiveSettingRoutes{replica: control.Replica, commands: commands, nodes: s.keyNodes},
+		s.archive, &archiveSettingRoutes{replica: control.Replica, commands: commands, nodes: s.keyNodes, server: s},
 		&drillRoutes{nodes: s.keyNodes},
 		&keyListRoutes{replica: control.Replica, nodes: s.keyNodes, hosts: hosts},
 		&keyChangeRoutes{nodes: s.keyNodes, lives: lives, owners: owners, history: keyHistory{commands: commands, logger: logger}},

@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"reflect"
+	"slices"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm/archives"
@@ -31,7 +32,7 @@ func (s *State) ForArchive() *State {
 func (t *txn) needsArchiving() bool {
 	was, next := t.before, &t.state
 	hasChanged := was.tenants.Suspects.Revision != next.tenants.Suspects.Revision || was.Nodes.ChosenKind() != next.Nodes.ChosenKind() ||
-		was.Level != next.Level || !reflect.DeepEqual(was.Settings, next.Settings)
+		was.Level != next.Level || !reflect.DeepEqual(was.Settings, next.Settings) || !slices.Equal(was.Routes, next.Routes)
 	if hasChanged || next.Level < clusterinfo.RecoveryLevel {
 		return hasChanged
 	}

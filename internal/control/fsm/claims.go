@@ -58,7 +58,7 @@ func (c *Cluster) checkHost(own *State, listed *tenants.Domain, isByToken bool) 
 	for _, other := range c.others(own) {
 		isRouted := slices.ContainsFunc(other.routeHosts(), func(host string) bool { return listed.Covers(host) })
 		if other.tenants.Domains.Contests(listed) || listed.IsBinding() && isRouted {
-			return api.NewProblem(api.CodeHostTaken, "service %s gets requests for %s", other.Settings.Service, listed.Host).
+			return api.NewProblem(api.CodeHostTaken, "service %s lists %s", other.Settings.Service, listed.Host).
 				WithNext("stead explain http://%s/", listed.Host)
 		}
 	}
@@ -143,4 +143,16 @@ func (c *Cluster) listRouteHosts(header Header) {
 		}
 		hosts = nil // an added service has some only after a restore from the snapshot of a first one
 	}
+}
+
+// CheckArchiveIsOwn returns a problem if another service has an archive too. A service inherits the archive that it was restored from.
+func (c *Cluster) CheckArchiveIsOwn(own *State, id string) *api.Problem {
+	for _, other := range c.others(own) {
+		_, unknown := other.Archives.FindFormer(id)
+		if current := other.Archives.Current; unknown == nil || current != nil && current.ID == id {
+			return api.NewProblem(api.CodeConflict, "service %s has archive %s too; nothing was deleted", other.Settings.Service, id).
+				WithNext("to take it off this service's list: stead archive drop --forget %s", id)
+		}
+	}
+	return nil
 }

@@ -35,7 +35,7 @@ var fates = map[string]struct{ restore, rebuild fate }{
 	"Info": {container, container}, "Info.Cluster": {taken, own}, "Info.Generation": {renewed, renewed}, "Info.Number": {renewed, renewed},
 	"Info.Index": {renewed, renewed}, "Info.Level": {own, own}, "Info.Clock": {renewed, renewed}, "Info.Settings": {taken, taken},
 	"Members": {own, own}, "RequestedMembers": {own, own}, "deliveries": {own, own}, "results": {own, own},
-	"Founded": {own, own}, "Routes": {merged, own}, "removedServices": {merged, own}, // TestRestoreOfOneService
+	"Founded": {own, own}, "Routes": {merged, merged}, "removedServices": {merged, merged}, // TestRestoreOfOneService
 
 	"Nodes": {container, container}, "Nodes.byIndex": {renewed, renewed}, "Nodes.byID": {taken, renewed}, "Nodes.awaited": {renewed, renewed},
 	"Nodes.removed": {taken, renewed}, "Nodes.kind": {taken, taken},

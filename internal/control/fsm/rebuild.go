@@ -22,6 +22,7 @@ func (c Rebuild) apply(t *txn) *api.Problem {
 	if err != nil {
 		return api.NewProblem(api.CodeSnapshotDamaged, "%v", err)
 	}
+	t.restoreRoutes(from)
 	from = t.asOwn(from)
 	if problem := c.check(t.before, from); problem != nil {
 		return problem

@@ -96,9 +96,9 @@ func (t *txn) asOwn(from *State) *State {
 }
 
 // restoreRoutes takes the free routes of a snapshot from another cluster, for a service without any. A service that runs keeps its routes:
-// they say which requests it gets today.
+// they say which requests it gets today. A first service gets no routes of an added one, for it would lose all other requests.
 func (t *txn) restoreRoutes(from *State) {
-	if from.Cluster == t.before.Cluster || len(t.before.Routes) > 0 {
+	if from.Cluster == t.before.Cluster || len(t.before.Routes) > 0 || from.Settings.Added && !t.before.Settings.Added {
 		return
 	}
 	isTaken := func(route string) bool { return t.cluster.checkRoutes(t.before, []string{route}) != nil }
@@ -116,8 +116,8 @@ func (c Restore) apply(t *txn) *api.Problem {
 	if problem := t.cluster.CheckRestore(t.before, from, c.Force); problem != nil {
 		return problem
 	}
-	from = t.asOwn(from)
 	t.restoreRoutes(from)
+	from = t.asOwn(from)
 	start := GenerationStart{
 		Kind:   "restore",
 		Detail: fmt.Sprintf("from a snapshot of ring %s, %s", from.Version(), from.Time().Format(time.RFC3339)),

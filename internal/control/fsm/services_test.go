@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/archives"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
@@ -262,8 +263,29 @@ func TestRestoreOfOneService(t *testing.T) {
 	}
 	alone := newTeam(t, 200)
 	alone.must("", restore)
-	if settings := alone.First().Settings; settings.Added || settings.Service != "shop" {
-		t.Errorf("as a first service, it has %+v", settings)
+	if settings := alone.First().Settings; settings.Added || settings.Service != "shop" || len(alone.First().Routes) > 0 {
+		t.Errorf("as a first service, it has %+v and the routes %v", settings, alone.First().Routes)
+	}
+	rebuilt := newTeam(t, 300)
+	rebuilt.must("", rebuilt.adding("shop"))
+	rebuilt.must("shop", Rebuild{Snapshot: restore.Snapshot})
+	if routes := rebuilt.Find("shop").Routes; !slices.Equal(routes, []string{"/old"}) {
+		t.Errorf("a rebuilt service has the routes %v", routes)
+	}
+}
+
+func TestArchiveOfTwoServices(t *testing.T) {
+	c := newTeam(t, 0)
+	c.must("", c.adding("shop"))
+	c.must("", c.adding("copy"))
+	shop, copied := c.Find("shop"), c.Find("copy")
+	shop.Archives.Current = &archives.Archive{ID: "current"}
+	shop.Archives.Former = []api.FormerArchive{{ID: "former"}}
+	copied.Archives.Former = []api.FormerArchive{{ID: "current"}, {ID: "former"}, {ID: "own"}}
+	for id, isOwn := range map[string]bool{"current": false, "former": false, "own": true} {
+		if problem := c.CheckArchiveIsOwn(copied, id); (problem == nil) != isOwn {
+			t.Errorf("archive %s: %v", id, problem)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -138,11 +139,11 @@ func (f *restoreFlags) confirm(s *connection.Session, path string) error {
 	if err := CheckService(s, "backup", manifest.Service); err != nil {
 		return err
 	}
-	warning := stateWarning
+	warning, service := stateWarning, cmp.Or(s.Service, manifest.Service)
 	if f.options.NewCluster && !f.options.Over {
-		warning = newClusterWarning
+		warning, service = newClusterWarning, manifest.Service
 	}
-	s.Out.Say(warning, output.Time(manifest.Begun), manifest.Cluster, manifest.Service)
+	s.Out.Say(warning, output.Time(manifest.Begun), manifest.Cluster, service)
 	if f.options.NewCluster {
 		WarnOfSlotCount(s, "backup", manifest.Geometry.SlotBits)
 	}
