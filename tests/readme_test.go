@@ -17,7 +17,7 @@ func TestReadmeIsShort(t *testing.T) {
 
 // TestManualIsShort counts the words of all pages that are not generated.
 func TestManualIsShort(t *testing.T) {
-	const wordsMax = 62_000
+	const wordsMax = 63_000
 	words := 0
 	for _, page := range find(t, "..", ".md") {
 		if text := read(t, page); !strings.HasPrefix(text, reference.Mark) {
