@@ -144,6 +144,9 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	defer e.pool.Close()
 	e.result = Result{Archive: catalog.Settings.ID, At: config.At, Changed: catalog.Changed(), Until: catalog.Uploaded.Until, Failed: []Failure{}}
 	if e.Key != nil {
+		if problem := e.view.Settings.Groups.Check(e.Key); problem != nil {
+			return Result{}, problem
+		}
 		e.progress.SlotCount = 1
 		e.exportKey(ctx, e.view.Slot(e.Key), e.Key)
 	} else {

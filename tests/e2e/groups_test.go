@@ -46,6 +46,9 @@ func checkGroups(t *testing.T, mode groupedMode, exportFlag, pattern string) {
 		steadPrints(t, c, true, acmeGroup, strings.Fields(command)...)
 	}
 	checkKeyOfGroupIsRefused(t, c)
+	stead(t, c, "keys", "each", "PUT", "/kv/{key}")
+	expectValue(t, c, http.MethodGet, acmeGroup, "")
+	steadPrints(t, c, false, "no name of one begins with", "keys", "each", "PUT", "/kv/{key}", "--prefix", "acme")
 	checkLibraryFindsGroup(t, c)
 	steadPrints(t, c, false, "fixed as 10", "cluster", "set", "groups=20")
 
@@ -69,7 +72,7 @@ func checkKeyOfGroupIsRefused(t *testing.T, c *cluster.Cluster) {
 	for _, command := range []string{
 		"keys delete acme --yes", "keys delete acme --erase --yes", "keys copy acme group-03-of-10", "keys copy " + acmeGroup + " acme",
 		"keys suspend acme", "keys limit acme --rate 1", "keys pin acme --node n1", "keys show acme", "keys sql acme SELECT(1)",
-		"archive restore acme --undo --yes", "alarms delete acme --yes", "export acme --out " + t.TempDir(),
+		"archive restore acme --undo --yes", "alarms delete acme --yes", "keys kept acme", "keys put-back acme x", "export acme --out " + t.TempDir(),
 	} {
 		if output, err := steadTry(t, c, strings.Fields(command)...); err == nil || !strings.Contains(output, "share "+acmeGroup) {
 			t.Errorf("stead %s: %v\n%s", command, err, output)

@@ -1,6 +1,8 @@
 package httpapi
 
 import (
+	"strings"
+
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
 )
@@ -18,4 +20,14 @@ func checkGroups(state *fsm.State, encoded ...string) *api.Problem {
 		}
 	}
 	return nil
+}
+
+// checkGroupPrefix refuses an encoded prefix with which the name of no group begins.
+func checkGroupPrefix(groups api.Groups, prefix string) *api.Problem {
+	for i := range int(groups) {
+		if strings.HasPrefix(groups.Name(i), prefix) { // encoding changes no such name
+			return nil
+		}
+	}
+	return api.NewProblem(api.CodeBadKey, "the service has groups such as %s, and no name of one begins with %s", groups.Name(0), api.Truncate(prefix)).InField("prefix")
 }

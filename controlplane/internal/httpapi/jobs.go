@@ -67,11 +67,18 @@ func (g *jobRoutes) create(w http.ResponseWriter, r *http.Request) error {
 
 // check refuses a job that would fail for every key.
 func (g *jobRoutes) check(r *http.Request, job api.NewJob) *api.Problem {
+	state := g.replica.State()
+	samples := []string{"key1", "key2"} // the request may have one of them by chance
+	if groups := state.Settings.Groups; groups > 0 {
+		samples = []string{groups.Name(0), groups.Name(int(groups) - 1)}
+		if problem := checkGroupPrefix(groups, job.Prefix); problem != nil {
+			return problem
+		}
+	}
 	if job.Restore != nil {
 		return checkPast(job.Restore.At)
 	}
-	state := g.replica.State()
-	for _, key := range []string{"key1", "key2"} { // the request may have one of them by chance
+	for _, key := range samples {
 		if _, problem := jobcall.RequestFor(state.Settings, job.Request, []byte(key)); problem != nil {
 			return problem
 		}

@@ -66,7 +66,9 @@ func (g *keyListRoutes) usage(w http.ResponseWriter, r *http.Request) error {
 func (g *keyListRoutes) parseUsage(r *http.Request) (query keylist.UsageQuery, first int, problem *api.Problem) {
 	values, state := r.URL.Query(), g.replica.State()
 	if query.From, query.To, problem = api.UsageDays(values, time.Now()); problem == nil && (values.Has("key") || values.Has("key_hex")) {
-		query.Key, problem = api.LookupKey(values)
+		if query.Key, problem = api.LookupKey(values); problem == nil {
+			problem = state.Settings.Groups.Check(query.Key)
+		}
 	}
 	first, err := strconv.Atoi(values.Get("after"))
 	switch kinds := state.Nodes.Kinds(); {

@@ -48,7 +48,8 @@ func (r *restoring) compareLives(ctx context.Context, key []byte, past keypast.K
 	if now == api.LifeUnnamed {
 		deletions, _ = past.Deletions(ctx, state.point) // the caller has read the same changes
 	}
-	return comparedLives{then: then, now: now, isOther: lifecheck.CrossesPast(then, now, deletions > 0)}, cmp.Or(err, imageErr)
+	isGroup := r.agent.Node.View().Settings.Groups > 0 // a group has no owner that could change
+	return comparedLives{then: then, now: now, isOther: !isGroup && lifecheck.CrossesPast(then, now, deletions > 0)}, cmp.Or(err, imageErr)
 }
 
 // mayBeOtherLife reports whether a job would give a key the state of another one. It says so too if it cannot read that state.

@@ -23,6 +23,14 @@ const unsupported = "it does not run a program for each key; start the nodes wit
 // Client sends these requests.
 type Client struct{ Nodes *slotclient.Client }
 
+// CheckOwnState refuses a key that only belongs to a group.
+func (c Client) CheckOwnState(key []byte) error {
+	if problem := c.Nodes.View().Settings.Groups.Check(key); problem != nil {
+		return problem
+	}
+	return nil
+}
+
 // Open is slotclient.Client.Open for these requests.
 func (c Client) Open(ctx context.Context, node ring.Node, r slotclient.Request) (*http.Response, error) {
 	r.Unsupported = unsupported

@@ -43,6 +43,9 @@ func Command(o *connection.Flags) *cobra.Command {
 	kept := &cobra.Command{Use: "kept KEY", Short: "List the files of a key that nodes have set aside", Long: keysKeptLong, Args: cobra.ExactArgs(1)}
 	kept.RunE = o.WithKeys(func(s *connection.Session, keys keyclient.Client, args []string) error {
 		key, err := cli.ParseWholeKey(args[0], isHex)
+		if err == nil {
+			err = keys.CheckOwnState(key)
+		}
 		if err != nil {
 			return err
 		}

@@ -52,6 +52,9 @@ func PutBackCommand(o *connection.Flags) *cobra.Command {
 	}
 	putBack.RunE = o.WithKeys(func(s *connection.Session, keys keyclient.Client, args []string) error {
 		key, err := cli.ParseWholeKey(args[0], isHex)
+		if err == nil {
+			err = keys.CheckOwnState(key)
+		}
 		if err != nil {
 			return err
 		}
