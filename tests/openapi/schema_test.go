@@ -36,6 +36,9 @@ var plain = map[reflect.Type]*schema{
 	reflect.TypeFor[api.EventID]():   {Type: "string", Pattern: `^[0-9]+-[0-9]+$`},
 }
 
+// open has the string types whose constants are only some of their values.
+var open = []reflect.Type{reflect.TypeFor[api.Life](), reflect.TypeFor[api.Sessions]()}
+
 // constraints has limits and formats of fields, which their Go types do not show.
 var constraints = map[string]func(*schema){
 	"Registration.weight":        within(api.WeightMin, api.WeightMax),
@@ -174,7 +177,7 @@ func (r *reflector) named(t reflect.Type) *schema {
 	default:
 		made = r.unnamed(t)
 	}
-	if t.Kind() == reflect.String && t != reflect.TypeFor[api.Life]() { // most lives are not constants
+	if t.Kind() == reflect.String && !slices.Contains(open, t) {
 		made.Enum = r.source.values[t.Name()]
 		slices.Sort(made.Enum)
 	}

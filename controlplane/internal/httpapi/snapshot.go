@@ -93,6 +93,10 @@ func (g *snapshotRoutes) acquireDecoder(ctx context.Context) (release func(), pr
 
 // saveSnapshot answers GET /v1/snapshot.
 func (g *snapshotRoutes) saveSnapshot(w http.ResponseWriter, r *http.Request) error {
+	all, problem := isAboutAll(r)
+	if problem != nil {
+		return problem
+	}
 	if r.URL.Query().Get("consistency") != "stale" {
 		if err := g.replica.Linearize(r.Context()); err != nil {
 			return err
@@ -105,7 +109,7 @@ func (g *snapshotRoutes) saveSnapshot(w http.ResponseWriter, r *http.Request) er
 	defer release()
 	state := g.replica.State()
 	encode := state.Alone().Encode
-	if cluster := g.server.services.Cluster(); isAboutAll(r) {
+	if cluster := g.server.services.Cluster(); all {
 		state, encode = cluster.First(), cluster.Encode
 	}
 	var encoded bytes.Buffer
@@ -126,6 +130,10 @@ func (g *snapshotRoutes) saveSnapshot(w http.ResponseWriter, r *http.Request) er
 
 // restoreSnapshot answers PUT /v1/snapshot.
 func (g *snapshotRoutes) restoreSnapshot(w http.ResponseWriter, r *http.Request) error {
+	all, problem := isAboutAll(r)
+	if problem != nil {
+		return problem
+	}
 	force := r.URL.Query().Get("force")
 	if force != "" && force != "other-cluster" && force != "new-cluster" {
 		return api.NewProblem(api.CodeInvalid, "%q is neither other-cluster nor new-cluster", api.Truncate(force)).InField("force")
@@ -139,7 +147,7 @@ func (g *snapshotRoutes) restoreSnapshot(w http.ResponseWriter, r *http.Request)
 	if problem != nil {
 		return problem
 	}
-	if len(from.Added()) > 0 && isAboutAll(r) && force != "new-cluster" {
+	if len(from.Added()) > 0 && all && force != "new-cluster" {
 		return g.restoreAll(w, r, from, force != "")
 	}
 	state, problem := g.ownPart(from)
@@ -159,8 +167,12 @@ func (g *snapshotRoutes) restoreSnapshot(w http.ResponseWriter, r *http.Request)
 }
 
 // isAboutAll reports whether a request for a snapshot is about all services, and not only about the one whose API it uses.
-func isAboutAll(r *http.Request) bool {
-	return !hasChosen(r) && r.URL.Query().Get("scope") != "service"
+func isAboutAll(r *http.Request) (bool, *api.Problem) {
+	scope := r.URL.Query().Get("scope")
+	if scope != "" && scope != "service" {
+		return false, api.NewProblem(api.CodeInvalid, "%q is not service", api.Truncate(scope)).InField("scope")
+	}
+	return !hasChosen(r) && scope == "", nil
 }
 
 // readSnapshot reads the body of a restore.
