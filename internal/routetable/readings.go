@@ -30,7 +30,8 @@ func (c *candidates) checkReadings(path string, service int) *api.Problem {
 			if slices.Contains(readings, reading) {
 				continue
 			}
-			if size += len(reading); size > readingBytesMax {
+			size += len(reading)
+			if size > readingBytesMax {
 				return api.NewProblem(api.CodeAmbiguousPath, "servers read this path in too many ways to tell which service it belongs to")
 			}
 			if other, _ := c.match([]byte(reading)); other.Service != service {

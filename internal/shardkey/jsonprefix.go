@@ -18,7 +18,8 @@ func (r *Request) fromJSONPrefix(rule *api.KeyRule) (key []byte, applies bool, p
 	}
 	scanner := jsonScanner{text: r.Body[:min(len(r.Body), BodyMax)], prefix: rule.Length}
 	scanner.space()
-	if scanner.value(rule.Name, true); scanner.found == nil || string(scanner.found) == "null" {
+	scanner.value(rule.Name, true)
+	if scanner.found == nil || string(scanner.found) == "null" {
 		return nil, false, nil
 	}
 	sum := sha256.Sum256(scanner.found)

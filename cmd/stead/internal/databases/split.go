@@ -72,7 +72,7 @@ func ImportSplit(ctx context.Context, config SplitConfig) (result SplitResult, e
 	return result, nil
 }
 
-// checkTarget chooses the name of the files, and asks a node whether it takes such files. That is quicker than a split in vain.
+// checkTarget chooses the name of the files, and asks a node whether it takes such files. So a refusal comes before the split.
 func (c *SplitConfig) checkTarget(ctx context.Context, r *run) error {
 	if c.IsDirectories {
 		if c.Name == "" {

@@ -98,7 +98,7 @@ func (r *reader) readCounters() error {
 	return err
 }
 
-// checkIndexers refuses a full-text index that differs from its table. Each database builds the index anew, so searches would change.
+// checkIndexers refuses a full-text index that differs from its table. Each database rebuilds the index, so searches would change.
 func (r *reader) checkIndexers() error {
 	for _, name := range r.schema.indexers {
 		err := r.conn.Exec(fmt.Sprintf("INSERT INTO main.%s (%[1]s, rank) VALUES ('integrity-check', 1)", quote(name)))
@@ -119,7 +119,8 @@ func (r *reader) scan(ctx context.Context, t *table) error {
 	err := r.conn.Each(t.selectSQL(t.keySQL("c")), func(current *sqlconn.Statement) error {
 		row = current.AppendRow(row[:0], 1)
 		found.add(r.seed, row)
-		if r.read.Done++; r.read.Done%rowsPerReport == 0 || r.read.Done == r.read.Total {
+		r.read.Done++
+		if r.read.Done%rowsPerReport == 0 || r.read.Done == r.read.Total {
 			r.report(r.read)
 		}
 		if err := ctx.Err(); err != nil || t.isCopied {

@@ -75,7 +75,8 @@ func (s *spool) add(database string, r record) error {
 		p.pending = binary.AppendUvarint(p.pending, uint64(number))
 	}
 	p.pending = append(p.pending, r.row...)
-	if s.pendingSize += len(p.pending) - before; s.pendingSize >= pendingSizeMax {
+	s.pendingSize += len(p.pending) - before
+	if s.pendingSize >= pendingSizeMax {
 		return s.flush()
 	}
 	return nil

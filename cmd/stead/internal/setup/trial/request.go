@@ -68,7 +68,8 @@ func (r Request) build(scheme string) *http.Request {
 	if r.header[0] != "" {
 		request.Header.Set(r.header[0], r.header[1])
 	}
-	if request.Header.Set(api.HeaderShow, "node"); r.body != nil {
+	request.Header.Set(api.HeaderShow, "node")
+	if r.body != nil {
 		request.Body, request.ContentLength = io.NopCloser(bytes.NewReader(r.body)), int64(len(r.body))
 	}
 	return request
