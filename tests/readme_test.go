@@ -9,7 +9,7 @@ import (
 
 // TestReadmeIsShort counts as wc -w does.
 func TestReadmeIsShort(t *testing.T) {
-	const wordsMax = 1200
+	const wordsMax = 1149
 	if words := len(strings.Fields(read(t, "../README.md"))); words > wordsMax {
 		t.Errorf("README.md has %d words, and may have %d: move a subject to docs", words, wordsMax)
 	}
@@ -17,7 +17,7 @@ func TestReadmeIsShort(t *testing.T) {
 
 // TestManualIsShort counts the words of all pages that are not generated.
 func TestManualIsShort(t *testing.T) {
-	const wordsMax = 63_000
+	const wordsMax = 62_600
 	words := 0
 	for _, page := range find(t, "..", ".md") {
 		if text := read(t, page); !strings.HasPrefix(text, reference.Mark) {
